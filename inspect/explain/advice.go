@@ -11,8 +11,8 @@ import (
 type advice struct{ consumers, candidates, connect, streams string }
 
 // advise returns the variant for the group's application.
-func (h *history) advise(a advice) string {
-	switch h.software {
+func (obs *observations) advise(a advice) string {
+	switch obs.software {
 	case candidates:
 		return cmp.Or(a.candidates, a.consumers)
 	case connect:

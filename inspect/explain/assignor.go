@@ -18,10 +18,10 @@ type assignorRun struct {
 
 // slowAssignorRuns returns the slow runs in leaders' logs, including those for
 // generations that never completed.
-func (h *history) slowAssignorRuns() []assignorRun {
+func (obs *observations) slowAssignorRuns() []assignorRun {
 	var all []assignorRun
 	elected := map[string]assignorRun{}
-	for _, o := range h.events {
+	for _, o := range obs.events {
 		s := o.Said
 		if s.Member == "" {
 			continue
@@ -32,7 +32,7 @@ func (h *history) slowAssignorRuns() []assignorRun {
 		case "planned":
 			p, ok := elected[s.Member]
 			delete(elected, s.Member)
-			if p.to = o.At; ok && p.generation == s.Generation && p.to.Sub(p.from) >= h.limits.SlowPlan {
+			if p.to = o.At; ok && p.generation == s.Generation && p.to.Sub(p.from) >= obs.limits.SlowPlan {
 				all = append(all, p)
 			}
 		}
@@ -42,7 +42,7 @@ func (h *history) slowAssignorRuns() []assignorRun {
 
 // waitedForAssignor reports whether most of the wait before r was for a leader
 // still computing an earlier generation, which a new join had aborted.
-func (h *history) waitedForAssignor(r *rebalance) bool {
+func waitedForAssignor(h *history, r *rebalance) bool {
 	for _, p := range h.assignorRuns {
 		from, to := p.from, p.to
 		if from.Before(r.waitedSince) {
@@ -60,9 +60,9 @@ func (h *history) waitedForAssignor(r *rebalance) bool {
 
 // wasAssigning reports whether the member was the leader, and the group waited
 // for its assignment until its session expired.
-func (h *history) wasAssigning(d *departure) bool {
-	w := h.waitOf(d.rebalance)
-	leader, session := d.rebalance.before.Leader, h.sessionOf(d.member)
+func (c departureClassifier) wasAssigning(d *departure) bool {
+	w := c.waitOf(d.rebalance)
+	leader, session := d.rebalance.before.Leader, c.sessionOf(d.member)
 	if w == nil || leader == nil || *leader != d.member.ID || session == 0 || w.assignorFails() || w.completing() < session*8/10 {
 		return false
 	}
@@ -71,8 +71,8 @@ func (h *history) wasAssigning(d *departure) bool {
 	return true
 }
 
-// slowAssignments finds slow assignor runs.
-func (h *history) slowAssignments() []*finding {
+// detectSlowAssignments finds slow assignor runs.
+func detectSlowAssignments(h *history) []*finding {
 	v := find(SlowPlan, Certain, "")
 	involved := map[string]watch.MemberRef{}
 	var longest time.Duration
@@ -88,7 +88,7 @@ func (h *history) slowAssignments() []*finding {
 		if r.after.Leader != nil {
 			if m := r.is(*r.after.Leader); m != nil {
 				involved[m.ID] = m.MemberRef
-				h.late = append(h.late, delay{m.ID, Span{r.at.Add(-r.assignTime), r.at}})
+				v.late = append(v.late, delay{m.ID, Span{r.at.Add(-r.assignTime), r.at}})
 				leader = named(m.MemberRef)
 			}
 		}
@@ -102,7 +102,7 @@ func (h *history) slowAssignments() []*finding {
 		}
 		ref := refOf(*h.eventsBy[p.member][0].Said)
 		involved[p.member] = ref
-		h.late = append(h.late, delay{p.member, Span{p.from, p.to}})
+		v.late = append(v.late, delay{p.member, Span{p.from, p.to}})
 		longest = max(longest, p.to.Sub(p.from))
 		plans++
 		v.quote(p.from, SourceMember, fmt.Sprintf("%s took %[3]s to compute the assignment of generation %[2]d, according to its log", named(ref), p.generation, about.Duration(p.to.Sub(p.from))))

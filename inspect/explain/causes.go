@@ -15,11 +15,11 @@ import (
 // change.
 const followWithin = 15 * time.Second
 
-// unreadable finds members whose metadata cannot be decoded. Without direct
+// detectUnreadable finds members whose metadata cannot be decoded. Without direct
 // evidence, it looks for an assignor that has kept failing since a member
 // joined.
-func (h *history) unreadable() []*finding {
-	if v := h.undecoded(true); v != nil {
+func detectUnreadable(h *history) []*finding {
+	if v := detectUndecoded(h, true); v != nil {
 		return []*finding{v}
 	}
 	v := find(UnreadableMetadata, Certain, h.advise(doRepair))
@@ -29,7 +29,7 @@ func (h *history) unreadable() []*finding {
 		}
 		failedSyncs := w.failedSyncs()
 		v.Sure = Likely
-		if failedSyncs < minFailedSyncs && w.completing() < longUnsettled || failedSyncs == 0 && !h.outlasts(w) {
+		if failedSyncs < minFailedSyncs && w.completing() < longUnsettled || failedSyncs == 0 && !outlasts(h, w) {
 			v.Sure = Possible
 		}
 		suspects := w.newcomers()
@@ -59,7 +59,7 @@ const longUnsettled = 10 * time.Second
 
 // outlasts reports whether the group waited for an assignment well beyond the
 // session timeout, which would have evicted a leader that was merely slow.
-func (h *history) outlasts(w wait) bool {
+func outlasts(h *history, w wait) bool {
 	var longest time.Duration
 	for id := range w.members {
 		longest = max(longest, h.timeouts[id].session)
@@ -95,11 +95,11 @@ func (w wait) newcomers() map[string]watch.MemberRef {
 	return found
 }
 
-// betweenTypes finds groups that mix protocols, change type, or reject members
+// detectBetweenTypes finds groups that mix protocols, change type, or reject members
 // for their protocol. A completed migration is an ordinary rebalance.
-func (h *history) betweenTypes() []*finding {
-	found := h.mixedTypes()
-	by := h.ordinary
+func detectBetweenTypes(h *history, ordinary *finding) []*finding {
+	found := mixedTypes(h)
+	by := ordinary
 	if len(found) > 0 {
 		by = found[0]
 	}
@@ -111,7 +111,7 @@ func (h *history) betweenTypes() []*finding {
 	return found
 }
 
-func (h *history) mixedTypes() []*finding {
+func mixedTypes(h *history) []*finding {
 	v := find(BetweenTypes, Certain, doFinishMigration)
 	var mixed *Observation
 	flips := 0
@@ -159,7 +159,7 @@ func (h *history) mixedTypes() []*finding {
 		}
 	}
 	if len(involved) > 0 {
-		v.Sure, v.Do = h.stillRejected(rejected), doAllowMigration
+		v.Sure, v.Do = stillRejected(h, rejected), doAllowMigration
 		v.Members = sortedRefs(involved)
 		v.Says = fmt.Sprintf("The group does not accept KIP-848 members: %s, which %s that protocol, %s rejected.", namedAll(v.Members), plural(len(v.Members), "uses", "use"), plural(len(v.Members), "was", "were"))
 		return []*finding{v}
@@ -213,16 +213,16 @@ const rejectedWithin = 5 * time.Minute
 
 // stillRejected returns the confidence that a client last rejected at last is
 // still being rejected.
-func (h *history) stillRejected(last time.Time) Sureness {
+func stillRejected(h *history, last time.Time) Sureness {
 	if h.all[len(h.all)-1].At.Sub(last) > rejectedWithin {
 		return Possible
 	}
 	return Certain
 }
 
-// protocols finds clients rejected for their protocols, and groups that
+// detectProtocols finds clients rejected for their protocols, and groups that
 // alternate between assignors.
-func (h *history) protocols() []*finding {
+func detectProtocols(h *history) []*finding {
 	var verdicts []*finding
 	rejected := map[string]watch.MemberRef{}
 	v := find(ProtocolMismatch, Certain, "")
@@ -238,7 +238,7 @@ func (h *history) protocols() []*finding {
 		}
 	}
 	if len(rejected) > 0 {
-		v.Members, v.Do = sortedRefs(rejected), h.adviceOnProtocols(fromElection)
+		v.Members, v.Do = sortedRefs(rejected), adviceOnProtocols(h, fromElection)
 		group := ""
 		for _, o := range h.polls {
 			if o.Look.Assignor != nil {
@@ -249,7 +249,7 @@ func (h *history) protocols() []*finding {
 			v.Evidence = append(v.Evidence, Evidence{At: h.polls[len(h.polls)-1].At.UTC(), Source: SourcePoll, Text: fmt.Sprintf("the group uses the protocol %q", group)})
 		}
 		is, are := "is", "are"
-		if v.Sure = h.stillRejected(last); v.Sure == Possible {
+		if v.Sure = stillRejected(h, last); v.Sure == Possible {
 			is, are = "was", "were"
 		}
 		v.Says = upperFirst(fmt.Sprintf("%s %s rejected: %s no protocol in common with the group.", namedAll(v.Members), plural(len(v.Members), is, are), plural(len(v.Members), "it has", "they have")))

@@ -14,10 +14,10 @@ type delay struct {
 }
 
 // clients groups memberships and events by client.
-func (h *history) clients(t *Timeline, memberships []*membership, all []*finding) []Client {
+func (b timelineBuilder) clients(t *Timeline, memberships []*membership, all []*finding) []Client {
 	c := clientBuilder{t: t, gone: map[string]bool{}, byID: map[string]int{}, byName: map[identity][]int{}}
 	next := map[string]string{} // member ID → the same client's next ID
-	for _, d := range h.gone {
+	for _, d := range b.gone {
 		if d.next != "" {
 			next[d.member.ID] = d.next
 		}
@@ -33,13 +33,15 @@ func (h *history) clients(t *Timeline, memberships []*membership, all []*finding
 			}
 		}
 	}
-	for _, late := range h.late {
-		if i, known := c.byID[late.member]; known {
-			c.add(i, ClientSlow, late.From, late.To, "")
+	for _, f := range all {
+		for _, late := range f.late {
+			if i, known := c.byID[late.member]; known {
+				c.add(i, ClientSlow, late.From, late.To, "")
+			}
 		}
 	}
-	for _, o := range h.events {
-		if o.Said.Error == "" || o.Said.Kind != "lost" && o.Said.Kind != "fenced" || h.recovered(o) {
+	for _, o := range b.events {
+		if o.Said.Error == "" || o.Said.Kind != "lost" && o.Said.Kind != "fenced" || b.recovered(o) {
 			continue
 		}
 		c.rejected(refOf(*o.Said), o)

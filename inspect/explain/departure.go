@@ -44,26 +44,29 @@ type departure struct {
 	why          []Evidence
 }
 
+// departureClassifier determines how each member left.
+type departureClassifier struct{ *history }
+
 // departures finds and classifies all departures.
-func (h *history) departures() []*departure {
+func (c departureClassifier) departures() []*departure {
 	var all []*departure
 	claimed := map[string]bool{} // member IDs already matched to a departure
 	arrivals := map[identity][]arrival{}
-	for i, r := range h.rebalances {
+	for i, r := range c.rebalances {
 		for _, m := range r.joined {
 			name := identityOf(m.MemberRef)
 			arrivals[name] = append(arrivals[name], arrival{i, m.ID})
 		}
 	}
 	began := map[string]*rebalance{} // latest join, by member ID
-	for i, r := range h.rebalances {
+	for i, r := range c.rebalances {
 		for _, m := range r.left {
 			d := &departure{rebalance: r, member: m, began: began[m.ID]}
 			sameName := arrivals[identityOf(m.MemberRef)]
-			if h.findSuccessor(i, d, sameName, claimed); d.successor == nil {
-				h.findReturn(i, d, sameName, claimed)
+			if c.findSuccessor(i, d, sameName, claimed); d.successor == nil {
+				c.findReturn(i, d, sameName, claimed)
 			}
-			h.classify(d)
+			c.classify(d)
 			all = append(all, d)
 		}
 		for _, m := range r.joined {
@@ -86,16 +89,16 @@ const overlapWithin = 75 * time.Second
 
 // findSuccessor looks for a member of the same name that joined shortly before,
 // while the name was unique. A longer gap suggests scaling up and then down.
-func (h *history) findSuccessor(i int, d *departure, sameName []arrival, claimed map[string]bool) {
+func (c departureClassifier) findSuccessor(i int, d *departure, sameName []arrival, claimed map[string]bool) {
 	m, within := d.member, overlapWithin
-	if session := h.sessionOf(m); session > 0 {
+	if session := c.sessionOf(m); session > 0 {
 		within = session + 15*time.Second
 	}
 	for _, a := range sameName {
 		if a.rebalance >= i {
 			return
 		}
-		if r := h.rebalances[a.rebalance]; !claimed[a.id] && h.rebalances[i].apart(r) <= within && r.was(m.ID) != nil && r.sameName(m) == 1 {
+		if r := c.rebalances[a.rebalance]; !claimed[a.id] && c.rebalances[i].apart(r) <= within && r.was(m.ID) != nil && r.sameName(m) == 1 {
 			claimed[a.id] = true
 			d.successor, d.next = r, a.id
 			return
@@ -104,15 +107,15 @@ func (h *history) findSuccessor(i int, d *departure, sameName []arrival, claimed
 }
 
 // sessionOf returns a member's session timeout, or 0 if unknown.
-func (h *history) sessionOf(m watch.Member) time.Duration {
-	return max(h.timeouts[m.ID].session, m.SessionTimeout.Duration())
+func (obs *observations) sessionOf(m watch.Member) time.Duration {
+	return max(obs.timeouts[m.ID].session, m.SessionTimeout.Duration())
 }
 
-func (h *history) findReturn(i int, d *departure, sameName []arrival, claimed map[string]bool) {
+func (c departureClassifier) findReturn(i int, d *departure, sameName []arrival, claimed map[string]bool) {
 	for _, a := range sameName {
 		if a.rebalance >= i && !claimed[a.id] {
 			claimed[a.id] = true
-			d.returned, d.next = h.rebalances[a.rebalance], a.id
+			d.returned, d.next = c.rebalances[a.rebalance], a.id
 			return
 		}
 	}
@@ -120,7 +123,7 @@ func (h *history) findReturn(i int, d *departure, sameName []arrival, claimed ma
 
 // classify sets how a member departed. It tries the strongest evidence first,
 // starting with the member's own log.
-func (h *history) classify(d *departure) {
+func (c departureClassifier) classify(d *departure) {
 	d.sure = Possible
 	r := d.rebalance
 	if _, back := r.replaced()[d.member.ID]; back {
@@ -130,26 +133,26 @@ func (h *history) classify(d *departure) {
 		}
 		return
 	}
-	if h.loggedLeave(d) {
+	if c.loggedLeave(d) {
 		return
 	}
-	if h.loggedExpiry(d) || h.wasDropped(d) {
+	if c.loggedExpiry(d) || c.wasDropped(d) {
 		return
 	}
-	if said := h.firstEvent(d.member, r.waitedOr(r.at).Add(-10*time.Second), r.at.Add(2*time.Minute), "lost"); said != nil && strings.Contains(said.Said.Error, "UNKNOWN_MEMBER_ID") {
+	if said := c.firstEvent(d.member, r.waitedOr(r.at).Add(-10*time.Second), r.at.Add(2*time.Minute), "lost"); said != nil && strings.Contains(said.Said.Error, "UNKNOWN_MEMBER_ID") {
 		d.how, d.sure = howExpired, Certain
 		d.quote(said.At, SourceMember, fmt.Sprintf("%s reported that it had lost its membership: %s", named(d.member.MemberRef), said.Said.Error))
 		return
 	}
-	if h.loggedEviction(d) || h.wasAssigning(d) || h.classifyByCommits(d) {
+	if c.loggedEviction(d) || c.wasAssigning(d) || c.classifyByCommits(d) {
 		return
 	}
-	if d.successor != nil && !h.outlived(d) {
+	if d.successor != nil && !c.outlived(d) {
 		d.how, d.sure = howExpired, Likely
 		d.quote(r.at, r.source, fmt.Sprintf("%s went away after a member of the same name had joined: it did not leave, so its session expired", named(d.member.MemberRef)))
 		return
 	}
-	if h.handedOver(d) || h.leftEarly(d) {
+	if c.handedOver(d) || c.leftEarly(d) {
 		return
 	}
 	if d.member.Instance != nil {
@@ -157,7 +160,7 @@ func (h *history) classify(d *departure) {
 		d.quote(r.at, r.source, fmt.Sprintf("%s is a static member, so after stopping it stays in the group until its session expires", named(d.member.MemberRef)))
 		return
 	}
-	h.assumeExpired(d)
+	c.assumeExpired(d)
 }
 
 // maxHandover is how long before leaving a member may hand over its partitions.
@@ -165,12 +168,12 @@ const maxHandover = time.Minute
 
 // handedOver reports whether the member's partitions moved to others shortly
 // before it departed. A member whose session expires keeps them until the end.
-func (h *history) handedOver(d *departure) bool {
+func (c departureClassifier) handedOver(d *departure) bool {
 	if len(d.member.Assigned) > 0 { // it may have regained partitions, as after a live reset
 		return false
 	}
 	var last *rebalance
-	for _, r := range h.rebalances {
+	for _, r := range c.rebalances {
 		if r == d.rebalance {
 			break
 		}
@@ -194,14 +197,14 @@ func (h *history) handedOver(d *departure) bool {
 
 // leftEarly reports whether a static member departed before its session could
 // have expired. In a classic group, every generation restarts all sessions.
-func (h *history) leftEarly(d *departure) bool {
-	r, session := d.rebalance, h.sessionOf(d.member)
+func (c departureClassifier) leftEarly(d *departure) bool {
+	r, session := d.rebalance, c.sessionOf(d.member)
 	if d.member.Instance == nil || r.before.Type != "classic" || r.previous == nil {
 		return false
 	}
 	// A dead member in the new generation sends no SyncGroup, so the rebalance
 	// timeout can remove it sooner.
-	stayed, kept := r.at.Sub(r.previous.at), min(session, h.longestBefore(r))
+	stayed, kept := r.at.Sub(r.previous.at), min(session, c.longestBefore(r))
 	if stayed+r.previous.assignTime >= kept*8/10 {
 		return false
 	}
@@ -213,11 +216,11 @@ func (h *history) leftEarly(d *departure) bool {
 // outlived reports whether the member was still alive after its successor
 // joined. In a classic group it must have been, since it rejoined for that
 // rebalance.
-func (h *history) outlived(d *departure) bool {
+func (c departureClassifier) outlived(d *departure) bool {
 	if modern := d.member.Classic != nil || d.successor.after.Type != "classic"; !modern {
 		return true
 	}
-	times := h.commitTimes(d.member, d.rebalance)
+	times := c.commitTimes(d.member, d.rebalance)
 	return len(times) > 0 && times[len(times)-1].After(d.successor.at.Add(2*time.Second))
 }
 
@@ -237,17 +240,17 @@ func (r *rebalance) waitedOr(other time.Time) time.Time {
 // loggedExpiry reports whether the group waited for about the member's session
 // timeout, and the member logged its removal. The wait must be shorter than the
 // rebalance timeout, to rule out a slow rejoin.
-func (h *history) loggedExpiry(d *departure) bool {
+func (c departureClassifier) loggedExpiry(d *departure) bool {
 	r := d.rebalance
-	longest, session := h.longestBefore(r), h.sessionOf(d.member)
+	longest, session := c.longestBefore(r), c.sessionOf(d.member)
 	early := longest == 0 || session < longest && r.waited < longest-time.Second
-	if r.waited < h.limits.Slow || session == 0 || r.waited > session+3*time.Second || !early {
+	if r.waited < c.limits.Slow || session == 0 || r.waited > session+3*time.Second || !early {
 		return false
 	}
 	from, to := r.waitedOr(r.at).Add(-10*time.Second), r.at.Add(2*time.Minute)
-	said := h.firstEvent(d.member, from, to, "fenced")
+	said := c.firstEvent(d.member, from, to, "fenced")
 	if said == nil {
-		said = h.firstEvent(d.member, from, to, "lost")
+		said = c.firstEvent(d.member, from, to, "lost")
 		if said == nil || !strings.Contains(said.Said.Error, "UNKNOWN_MEMBER_ID") {
 			return false
 		}
@@ -260,13 +263,13 @@ func (h *history) loggedExpiry(d *departure) bool {
 
 // wasDropped reports whether the group waited for the member and then continued
 // without it.
-func (h *history) wasDropped(d *departure) bool {
-	r, waited := d.rebalance, h.awaited(d)
-	if waited < h.limits.Slow {
+func (c departureClassifier) wasDropped(d *departure) bool {
+	r, waited := d.rebalance, c.awaited(d)
+	if waited < c.limits.Slow {
 		return false
 	}
-	longest, session := h.longestBefore(r), h.sessionOf(d.member)
-	if session > 0 && waited+h.limits.Slow < longest {
+	longest, session := c.longestBefore(r), c.sessionOf(d.member)
+	if session > 0 && waited+c.limits.Slow < longest {
 		// Too early for the rebalance timeout: the member left, or its session
 		// expired.
 		if waited < session*8/10 {
@@ -287,10 +290,10 @@ func (h *history) wasDropped(d *departure) bool {
 	return true
 }
 
-func (h *history) waitOf(r *rebalance) *wait {
-	for i := range h.waits {
-		if h.waits[i].from.Equal(r.waitedSince) {
-			return &h.waits[i]
+func (obs *observations) waitOf(r *rebalance) *wait {
+	for i := range obs.waits {
+		if obs.waits[i].from.Equal(r.waitedSince) {
+			return &obs.waits[i]
 		}
 	}
 	return nil
@@ -298,18 +301,18 @@ func (h *history) waitOf(r *rebalance) *wait {
 
 // longestRebalance returns the group's effective rebalance timeout, the longest
 // among its members, or 0 if unknown.
-func (h *history) longestRebalance(g watch.Group) time.Duration {
+func (obs *observations) longestRebalance(g watch.Group) time.Duration {
 	var longest time.Duration
 	for _, m := range g.Members {
-		longest = max(longest, h.timeouts[m.ID].rebalance, m.RebalanceTimeout.Duration())
+		longest = max(longest, obs.timeouts[m.ID].rebalance, m.RebalanceTimeout.Duration())
 	}
 	return longest
 }
 
 // longestBefore caches longestRebalance for the group before r.
-func (h *history) longestBefore(r *rebalance) time.Duration {
+func (obs *observations) longestBefore(r *rebalance) time.Duration {
 	if r.longest == nil {
-		r.longest = new(h.longestRebalance(r.before))
+		r.longest = new(obs.longestRebalance(r.before))
 	}
 	return *r.longest
 }
@@ -318,9 +321,9 @@ func (h *history) longestBefore(r *rebalance) time.Duration {
 // the departure, and a leave if they continued until then. Most clients commit
 // only after processing records, so silence counts only if records were
 // waiting.
-func (h *history) classifyByCommits(d *departure) bool {
+func (c departureClassifier) classifyByCommits(d *departure) bool {
 	r := d.rebalance
-	mine := h.commitTimes(d.member, r)
+	mine := c.commitTimes(d.member, r)
 	if countBursts(mine) < 4 {
 		return false
 	}
@@ -328,19 +331,19 @@ func (h *history) classifyByCommits(d *departure) bool {
 	until := r.waitedOr(r.at)
 	last := mine[len(mine)-1]
 	sinceLast := until.Sub(last)
-	others := h.othersCommitted(d.member.ID, r)
+	others := c.othersCommitted(d.member.ID, r)
 	if !others.IsZero() && others.Before(until) {
 		until = others
 	}
 	silent := until.Sub(last)
-	session := h.sessionOf(d.member)
+	session := c.sessionOf(d.member)
 	enough := max(3*every, longest*3/2, 3*time.Second)
 	if session > 0 {
 		enough = max(3*every, longest*3/2, session*8/10)
 	}
 	switch {
 	case silent >= enough:
-		why := h.whyNotIdle(d.member, r, last, silent)
+		why := c.whyNotIdle(d.member, r, last, silent)
 		if why == "" {
 			return false // it may have been idle
 		}
@@ -349,18 +352,18 @@ func (h *history) classifyByCommits(d *departure) bool {
 		if session > 0 {
 			text += fmt.Sprintf("; its session timeout is %s", about.Duration(session))
 		}
-		d.quote(last, h.commitSource(), text)
+		d.quote(last, c.commitSource(), text)
 		return true
 	case session > 0 && sinceLast < session/2 && silent <= 2*every:
 		d.how, d.sure = howLeft, Likely
-		d.quote(last, h.commitSource(), fmt.Sprintf("%s last committed %s before it went away, within its session timeout of %s, so it left the group", named(d.member.MemberRef), about.Duration(max(sinceLast, 0)), about.Duration(session)))
+		d.quote(last, c.commitSource(), fmt.Sprintf("%s last committed %s before it went away, within its session timeout of %s, so it left the group", named(d.member.MemberRef), about.Duration(max(sinceLast, 0)), about.Duration(session)))
 		return true
 	}
 	return false
 }
 
-func (h *history) commitSource() Source {
-	for _, all := range h.commits {
+func (obs *observations) commitSource() Source {
+	for _, all := range obs.commits {
 		return all[0].Source
 	}
 	return SourcePoll
@@ -394,11 +397,11 @@ func (h *history) commitTimes(m watch.Member, r *rebalance) []time.Time {
 
 // othersCommitted returns the last commit before r by any other member, or
 // zero.
-func (h *history) othersCommitted(id string, r *rebalance) time.Time {
+func (c departureClassifier) othersCommitted(id string, r *rebalance) time.Time {
 	if !r.hasCommits {
 		r.hasCommits = true
 		for _, m := range r.before.Members {
-			times := h.commitTimes(m, r)
+			times := c.commitTimes(m, r)
 			if len(times) == 0 {
 				continue
 			}
@@ -433,10 +436,10 @@ func gaps(times []time.Time) (usual, longest time.Duration) {
 }
 
 // firstEvent returns the member's first event of a kind in [from, to], or nil.
-func (h *history) firstEvent(m watch.Member, from, to time.Time, kind string) *Observation {
-	first := firstOf(h.eventsBy[m.ID], from, to, kind)
+func (obs *observations) firstEvent(m watch.Member, from, to time.Time, kind string) *Observation {
+	first := firstOf(obs.eventsBy[m.ID], from, to, kind)
 	if m.Instance != nil {
-		if other := firstOf(h.eventsByInstance[*m.Instance], from, to, kind); first == nil || other != nil && other.At.Before(first.At) {
+		if other := firstOf(obs.eventsByInstance[*m.Instance], from, to, kind); first == nil || other != nil && other.At.Before(first.At) {
 			first = other
 		}
 	}

@@ -9,16 +9,16 @@ import (
 // deserted reports whether the last members have left, and if so turns the
 // ordinary finding into [Empty]: nothing is consumed, even if they all left
 // gracefully. It returns false if another finding explains their departure.
-func (h *history) deserted(departures []*departure) bool {
+func deserted(h *history, ordinary *finding, departures []*departure) bool {
 	if len(h.polls) == 0 || len(h.rebalances) == 0 {
 		return false
 	}
 	poll, last := h.polls[len(h.polls)-1], h.rebalances[len(h.rebalances)-1]
-	if poll.Look.State != "Empty" || last.by != h.ordinary || len(last.after.Members) > 0 || len(last.left) == 0 {
+	if poll.Look.State != "Empty" || last.by != ordinary || len(last.after.Members) > 0 || len(last.left) == 0 {
 		return false
 	}
 	gone := refsOf(last.left)
-	v := h.ordinary
+	v := ordinary
 	v.Cause, v.Sure, v.Do = Empty, Certain, doStartAgain
 	v.Says = fmt.Sprintf("The group has had no members for %s: the last %s, %s, went away.",
 		about.Duration(poll.At.Sub(last.at)), plural(len(gone), "one", "ones"), namedAll(gone))

@@ -13,12 +13,12 @@ import (
 // Diagnose derives verdicts from observations of a group, which may be in any order. It is a pure
 // function.
 func Diagnose(group string, observations []Observation, limits Limits) Diagnosis {
-	d, _ := newHistory(group, observations, limits).diagnose()
+	d, _ := diagnose(newHistory(group, observations, limits))
 	return d
 }
 
 // diagnose returns the diagnosis and the findings for its verdicts.
-func (h *history) diagnose() (Diagnosis, []*finding) {
+func diagnose(h *history) (Diagnosis, []*finding) {
 	d := Diagnosis{Group: h.group, Sources: []Source{}, Rebalances: len(h.rebalances), Unknown: []string{}}
 	if len(h.all) > 0 {
 		d.From, d.To = h.all[0].At.UTC(), h.all[len(h.all)-1].At.UTC()
@@ -38,57 +38,54 @@ func (h *history) diagnose() (Diagnosis, []*finding) {
 		members := len(h.polls[n-1].Look.Members)
 		d.State, d.Members = h.polls[n-1].Look.State, &members
 	}
-	all := h.findings()
-	d.Verdicts, d.Accounts = make([]Verdict, 0, len(all)), h.accounts(all)
+	ordinary := find(Fine, Certain, doNothing)
+	all := findings(h, ordinary)
+	d.Verdicts, d.Accounts = make([]Verdict, 0, len(all)), countByCause(h, ordinary, all)
 	for _, f := range all {
 		d.Verdicts = append(d.Verdicts, f.Verdict)
 	}
-	d.Unknown = h.unknown()
+	d.Unknown = listUnknown(h)
 	return d, all
 }
 
 // findings runs every detector. The most specific run first, because the first
-// finding to claim a rebalance keeps it.
-func (h *history) findings() []*finding {
-	h.gone = h.departures()
-	resetters := h.resetters()
+// finding to claim a rebalance keeps it. ordinary claims the routine rebalances.
+func findings(h *history, ordinary *finding) []*finding {
+	resetters := findResetters(h)
 	departures := slices.DeleteFunc(slices.Clone(h.gone), func(d *departure) bool { return resetters[d.member.ID] })
-	loops := h.crashLoops(departures)
-	var all []*finding
-	for _, detect := range []func() []*finding{
-		func() []*finding { return h.liveResets(resetters) },
-		h.unreadable,
-		h.betweenTypes,
-		h.protocols,
-		h.duplicates,
-		func() []*finding { return h.slow(departures) },
-		func() []*finding { return h.rolling(departures, loops) },
-		func() []*finding { return h.expired(departures) },
-		func() []*finding { return h.repeated(loops) },
-		h.subscriptions,
-		h.partitions,
-		h.slowAssignments,
-	} {
-		all = append(all, detect()...)
-	}
-	past := h.undecoded(false)
-	if replaced := h.replacedByOthers(departures); replaced != nil {
+	loops := crashLoops(h, departures)
+	all := slices.Concat(
+		detectLiveResets(h, resetters),
+		detectUnreadable(h),
+		detectBetweenTypes(h, ordinary),
+		detectProtocols(h),
+		detectDuplicates(h),
+		detectSlowRejoins(h, departures),
+		detectRollingRestarts(h, departures, loops),
+		detectExpiredSessions(h, departures),
+		detectCrashLoops(h, loops),
+		detectSubscriptionChanges(h),
+		detectPartitionChanges(h),
+		detectSlowAssignments(h),
+	)
+	past := detectUndecoded(h, false)
+	if replaced := detectReplacements(h, departures); replaced != nil {
 		all = append(all, replaced)
 	}
-	ordinary := h.claimOrdinary()
-	h.attributeFollowUps()
-	if rest := h.unexplained(); rest != nil {
+	routine := claimOrdinary(h, ordinary)
+	attributeFollowUps(h, ordinary)
+	if rest := detectUnexplained(h); rest != nil {
 		all = append(all, rest)
 	}
 	sortFindings(all)
 	switch {
-	case h.deserted(departures):
-		all = slices.Insert(all, 0, h.ordinary)
+	case deserted(h, ordinary, departures):
+		all = slices.Insert(all, 0, ordinary)
 	case len(all) == 0:
-		h.fine(ordinary, departures)
-		all = append(all, h.ordinary)
+		fine(h, ordinary, routine, departures)
+		all = append(all, ordinary)
 	}
-	all = h.withProgress(all)
+	all = withProgress(h, ordinary, all)
 	if past != nil {
 		all = append(all, past) // at most Possible, so it goes last
 	}
@@ -135,14 +132,14 @@ func mergeDuplicates(all []Evidence) []Evidence {
 // attributeFollowUps attributes a rebalance without membership changes to the
 // cause of the previous one, because a cooperative group rebalances twice per
 // change.
-func (h *history) attributeFollowUps() {
+func attributeFollowUps(h *history, ordinary *finding) {
 	for i, r := range h.rebalances {
 		if r.isQuiet() && len(r.causesOf("revoked")) > 0 || r.continuesWarmUp() {
 			r.follows = true // according to the leader's log or the members' metadata
 			if i > 0 && h.rebalances[i-1].by != nil {
 				h.rebalances[i-1].by.claim(r)
 			}
-			h.ordinary.claim(r)
+			ordinary.claim(r)
 		}
 		if r.after.Assignor != nil && isEager(*r.after.Assignor) {
 			continue
@@ -150,7 +147,7 @@ func (h *history) attributeFollowUps() {
 		if i == 0 {
 			// The previous rebalance was not observed, only its result.
 			if r.isQuiet() && !r.beforeAt.IsZero() && r.at.Sub(r.beforeAt) < followWithin {
-				h.ordinary.claim(r)
+				ordinary.claim(r)
 				r.follows = true
 			}
 			continue
@@ -181,7 +178,7 @@ func countAssigned(g watch.Group) (n int) {
 
 func (r *rebalance) isQuiet() bool { return len(r.joined)+len(r.left) == 0 }
 
-func (h *history) unexplained() *finding {
+func detectUnexplained(h *history) *finding {
 	v := find(Unexplained, Possible, h.advise(doReadLogs))
 	for _, r := range h.rebalances {
 		if r.by != nil {
@@ -207,13 +204,13 @@ func (h *history) unexplained() *finding {
 
 // claimOrdinary claims the remaining rebalances that changed membership or were
 // requested, and returns all ordinary rebalances.
-func (h *history) claimOrdinary() []*rebalance {
+func claimOrdinary(h *history, ordinary *finding) []*rebalance {
 	var taken []*rebalance
 	for _, r := range h.rebalances {
 		if r.by == nil && (!r.isQuiet() || r.isRequested() && !r.continuesWarmUp()) {
-			h.ordinary.claim(r)
+			ordinary.claim(r)
 		}
-		if r.by == h.ordinary {
+		if r.by == ordinary {
 			taken = append(taken, r)
 		}
 	}
@@ -230,7 +227,7 @@ func (r *rebalance) isRequested() bool {
 
 // addLosses lowers a [Fine] verdict to [Possible] if members logged that they were out of the
 // group.
-func (h *history) addLosses(v *finding) {
+func addLosses(h *history, v *finding) {
 	out := map[string]bool{}
 	for _, o := range h.events {
 		if o.Said.Error == "" || o.Said.Kind != "lost" && o.Said.Kind != "fenced" || h.recovered(o) {
@@ -252,11 +249,11 @@ const acknowledgedWithin = 5 * time.Minute
 
 // recovered reports whether the coordinator soon acknowledged a fenced member
 // again, as after a broker restart.
-func (h *history) recovered(o Observation) bool {
+func (obs *observations) recovered(o Observation) bool {
 	if o.Said.Kind != "fenced" || o.Said.Member == "" {
 		return false
 	}
-	said := h.eventsBy[o.Said.Member]
+	said := obs.eventsBy[o.Said.Member]
 	return slices.ContainsFunc(said[firstFrom(said, o.At):], func(later Observation) bool {
 		return later.Said.Kind == "acknowledged" && later.At.Sub(o.At) <= acknowledgedWithin
 	})
@@ -319,8 +316,8 @@ func refsOf(members []watch.Member) []watch.MemberRef {
 	return refs
 }
 
-// unknown lists what could not be observed.
-func (h *history) unknown() []string {
+// listUnknown lists what could not be observed.
+func listUnknown(h *history) []string {
 	missing := []string{}
 	// Connect and Streams log nothing that --events reads.
 	hasEvents, orLogs := h.software == consumers || h.software == candidates, ""

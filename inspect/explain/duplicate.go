@@ -11,9 +11,9 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// duplicates finds processes that share an instance ID. A classic coordinator
+// detectDuplicates finds processes that share an instance ID. A classic coordinator
 // treats the newer process as a restart, and fences the older one.
-func (h *history) duplicates() []*finding {
+func detectDuplicates(h *history) []*finding {
 	v := find(DuplicateInstance, Certain, doGiveOwnInstance)
 	fenced := map[string]watch.MemberRef{}
 	instances := map[string]bool{}
@@ -36,7 +36,7 @@ func (h *history) duplicates() []*finding {
 	if len(fenced) == 0 {
 		return nil
 	}
-	v.Sure = h.stillRejected(last)
+	v.Sure = stillRejected(h, last)
 	if !isFenced && v.Sure == Certain {
 		v.Sure = Likely
 	}

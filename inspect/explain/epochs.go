@@ -10,11 +10,11 @@ import (
 
 // epochTracker derives rebalances from the logs of KIP-848 members, which share
 // no generation. Each logs its join, its leave, and its own epoch when its
-// partitions change. That epoch can lag behind the group's while others revoke
+// detectPartitionChanges change. That epoch can lag behind the group's while others revoke
 // partitions, so each join or leave counts as one rebalance and one epoch. Any
 // further epochs are rebalances too, possibly caused by members without logs.
 type epochTracker struct {
-	h          *history
+	name       string // of the group
 	members    map[string]watch.Member
 	joining    map[string]bool // members that have logged no epoch since they joined
 	rebalances []*rebalance
@@ -24,16 +24,16 @@ type epochTracker struct {
 
 // rebalancesFromEpochs derives rebalances from the logs of KIP-848 members,
 // outside the polled period [from, to].
-func (h *history) rebalancesFromEpochs(from, to time.Time) {
-	t := &epochTracker{h: h, members: map[string]watch.Member{}, joining: map[string]bool{}}
+func (b rebalanceBuilder) rebalancesFromEpochs(from, to time.Time) {
+	t := &epochTracker{name: b.group, members: map[string]watch.Member{}, joining: map[string]bool{}}
 	modern := map[string]bool{}
-	for _, o := range h.events {
+	for _, o := range b.events {
 		if s := o.Said; s.Member != "" && s.Kind == "assigned" && s.State == "leaderless" && s.Protocol == "" {
 			modern[s.Member] = true
 		}
 	}
-	h.isReported = h.isReported || len(modern) > 0
-	for _, o := range h.events {
+	b.isReported = b.isReported || len(modern) > 0
+	for _, o := range b.events {
 		s := o.Said
 		if !modern[s.Member] {
 			continue
@@ -56,14 +56,14 @@ func (h *history) rebalancesFromEpochs(from, to time.Time) {
 	}
 	for _, r := range t.rebalances {
 		if from.IsZero() || r.at.Before(from) || r.at.After(to) {
-			h.rebalances = append(h.rebalances, r)
+			b.rebalances = append(b.rebalances, r)
 		}
 	}
-	slices.SortStableFunc(h.rebalances, func(a, b *rebalance) int { return a.at.Compare(b.at) })
+	slices.SortStableFunc(b.rebalances, func(a, b *rebalance) int { return a.at.Compare(b.at) })
 }
 
 func (t *epochTracker) group() watch.Group {
-	g := watch.Group{Group: t.h.group, Type: "consumer", State: "Stable"}
+	g := watch.Group{Group: t.name, Type: "consumer", State: "Stable"}
 	for _, id := range slices.Sorted(maps.Keys(t.members)) {
 		g.Members = append(g.Members, t.members[id])
 	}

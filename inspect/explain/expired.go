@@ -7,8 +7,8 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// expired finds members that were removed after a session timeout.
-func (h *history) expired(departures []*departure) []*finding {
+// detectExpiredSessions finds members that were removed after a session timeout.
+func detectExpiredSessions(h *history, departures []*departure) []*finding {
 	v := find(SessionExpired, Possible, "")
 	members := map[string]watch.MemberRef{}
 	names := map[identity][]*departure{}

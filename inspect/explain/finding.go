@@ -8,10 +8,13 @@ import (
 
 // finding is a verdict under construction. Each rebalance points to at most one
 // finding, so it is never counted twice.
-type finding struct{ Verdict }
+type finding struct {
+	Verdict
+	late []delay // for the timeline
+}
 
 func find(cause Cause, sure Sureness, do string) *finding {
-	return &finding{Verdict{Cause: cause, Sure: sure, Do: do}}
+	return &finding{Verdict: Verdict{Cause: cause, Sure: sure, Do: do}}
 }
 
 // claim attributes rebalances to f, skipping nil and already claimed ones.
@@ -38,16 +41,16 @@ func sortFindings(all []*finding) {
 // maxAccountTimes limits Account.At.
 const maxAccountTimes = 20
 
-// accounts counts the rebalances of each finding in order, followed by the
+// countByCause counts the rebalances of each finding in order, followed by the
 // ordinary and the unexplained ones.
-func (h *history) accounts(all []*finding) []Account {
+func countByCause(h *history, ordinary *finding, all []*finding) []Account {
 	accounts := []Account{}
 	add := func(by *finding, of Account) {
 		for _, r := range h.rebalances {
 			if r.by == by {
 				of.Rebalances++
 				of.At = append(of.At, r.at.UTC())
-				if by == h.ordinary && r.isForLoad() {
+				if by == ordinary && r.isForLoad() {
 					of.AutoBalance++
 				}
 			}
@@ -61,18 +64,18 @@ func (h *history) accounts(all []*finding) []Account {
 		}
 		accounts = append(accounts, of)
 	}
-	ordinary, rest := Account{Cause: Fine}, Account{Cause: Unexplained}
+	routine, rest := Account{Cause: Fine}, Account{Cause: Unexplained}
 	for i, f := range all {
 		switch f.Cause {
 		case Fine, Empty:
-			ordinary.Verdict = &i
+			routine.Verdict = &i
 		case Unexplained:
 			rest.Verdict = &i
 		default:
 			add(f, Account{Cause: f.Cause, Verdict: &i})
 		}
 	}
-	add(h.ordinary, ordinary)
+	add(ordinary, routine)
 	add(nil, rest)
 	return accounts
 }

@@ -9,16 +9,16 @@ import (
 )
 
 // fine writes the verdict for a group without other findings.
-func (h *history) fine(ordinary []*rebalance, departures []*departure) {
-	v := h.ordinary
+func fine(h *history, ordinary *finding, routine []*rebalance, departures []*departure) {
+	v := ordinary
 	var state string
 	if n := len(h.polls); n > 0 {
 		poll := h.polls[n-1]
 		state = poll.Look.State
 		v.quote(poll.At, SourcePoll, fmt.Sprintf("the group is %s, with %s", state, many(len(poll.Look.Members), "member")))
 	}
-	f := h.outcomesOf(ordinary, departures)
-	for _, r := range ordinary {
+	f := outcomesOf(h, routine, departures)
+	for _, r := range routine {
 		v.quote(r.at, r.source, generationOf(r)+": "+f.changes(r))
 	}
 	commits := 0
@@ -55,7 +55,7 @@ func (h *history) fine(ordinary []*rebalance, departures []*departure) {
 		v.Cause = Empty
 		v.Says = "The group does not exist."
 		v.Do = doCheckName
-	case state == "Empty" && len(ordinary) == 0:
+	case state == "Empty" && len(routine) == 0:
 		v.Cause = Empty
 		v.Says = "The group has no members."
 		v.Do = doStartMembers
@@ -75,10 +75,10 @@ func (h *history) fine(ordinary []*rebalance, departures []*departure) {
 		}
 		v.Says = fmt.Sprintf("The group did not rebalance in %s.", about.Duration(polled))
 	default:
-		h.summarize(f, v)
+		summarize(h, f, v)
 	}
 	if v.Cause == Fine {
-		h.addLosses(v)
+		addLosses(h, v)
 	}
 	if n := len(h.polls); v.Cause == Fine && n > 0 && !h.polls[n-1].Look.Settled() {
 		v.Sure = Possible

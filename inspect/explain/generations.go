@@ -32,12 +32,12 @@ const sameGenerationWithin = 5 * time.Minute
 
 // reportedGenerations groups member events by generation. It skips members with
 // server-side assignment, which share no generation.
-func (h *history) reportedGenerations() []*reportedGeneration {
+func (b rebalanceBuilder) reportedGenerations() []*reportedGeneration {
 	var all []*reportedGeneration
-	for i := range h.events {
-		o := &h.events[i]
+	for i := range b.events {
+		o := &b.events[i]
 		s := o.Said
-		if s.Generation <= 0 || s.Member == "" || s.Protocol == "" || h.serverSideAt(s.Member, o.At) {
+		if s.Generation <= 0 || s.Member == "" || s.Protocol == "" || b.serverSideAt(s.Member, o.At) {
 			continue
 		}
 		switch s.Kind {
@@ -79,15 +79,15 @@ func (h *history) reportedGenerations() []*reportedGeneration {
 	}
 	all = slices.DeleteFunc(all, func(r *reportedGeneration) bool { return r.at.IsZero() })
 	slices.SortStableFunc(all, func(a, b *reportedGeneration) int { return a.at.Compare(b.at) })
-	h.inferMembers(all)
+	b.inferMembers(all)
 	return all
 }
 
 // serverSideAt reports whether the member's log shows server-side assignment at
 // a time.
-func (h *history) serverSideAt(member string, at time.Time) bool {
+func (obs *observations) serverSideAt(member string, at time.Time) bool {
 	serverSide := false
-	for _, o := range h.assignorSwitches[member] {
+	for _, o := range obs.assignorSwitches[member] {
 		if o.At.After(at) {
 			break
 		}
@@ -103,13 +103,13 @@ const logDelay = 5 * time.Second
 // that joined and have not left according to the leader. A new leader reports
 // no changes, so in that case members whose logs stop before this generation
 // are removed.
-func (h *history) inferMembers(all []*reportedGeneration) {
+func (b rebalanceBuilder) inferMembers(all []*reportedGeneration) {
 	if len(all) == 0 {
 		return
 	}
-	end := h.all[len(h.all)-1].At
+	end := b.all[len(b.all)-1].At
 	lastAssigned, ended := map[string]time.Time{}, map[string]time.Time{} // each member's last assignment and first exit
-	for _, o := range h.events {
+	for _, o := range b.events {
 		switch o.Said.Kind {
 		case "assigned":
 			lastAssigned[o.Said.Member] = o.At
@@ -118,7 +118,7 @@ func (h *history) inferMembers(all []*reportedGeneration) {
 		}
 	}
 	ref := func(id string) watch.MemberRef {
-		if said := h.eventsBy[id]; len(said) > 0 {
+		if said := b.eventsBy[id]; len(said) > 0 {
 			return refOf(*said[len(said)-1].Said)
 		}
 		return watch.MemberRef{ID: id, ClientID: nameIn(id)}
@@ -147,21 +147,21 @@ func (h *history) inferMembers(all []*reportedGeneration) {
 		for id := range r.assigned {
 			members[id] = true
 		}
-		r.group = watch.Group{Group: h.group, Type: "classic", State: "Stable", Assignor: &r.protocol, Generation: &r.generation}
+		r.group = watch.Group{Group: b.group, Type: "classic", State: "Stable", Assignor: &r.protocol, Generation: &r.generation}
 		if r.leader != "" {
 			r.group.Leader = &r.leader
 		}
 		for _, id := range slices.Sorted(maps.Keys(members)) {
-			m := watch.Member{MemberRef: ref(id), Topics: h.subscribed(id, r.at)}
-			m.SessionTimeout, m.RebalanceTimeout = watch.Millis(h.timeouts[id].session), watch.Millis(h.timeouts[id].rebalance)
+			m := watch.Member{MemberRef: ref(id), Topics: b.subscribed(id, r.at)}
+			m.SessionTimeout, m.RebalanceTimeout = watch.Millis(b.timeouts[id].session), watch.Millis(b.timeouts[id].rebalance)
 			r.group.Members = append(r.group.Members, m)
 		}
 	}
 }
 
 // subscribed returns the topics of the member's last join up to a time, or nil.
-func (h *history) subscribed(id string, by time.Time) []string {
-	said := h.eventsBy[id]
+func (obs *observations) subscribed(id string, by time.Time) []string {
+	said := obs.eventsBy[id]
 	for _, o := range slices.Backward(said[:firstFrom(said, by.Add(1))]) {
 		if o.Said.Kind == "joining" && o.Said.Topics != nil {
 			return o.Said.Topics
@@ -172,7 +172,7 @@ func (h *history) subscribed(id string, by time.Time) []string {
 
 // rebalancesFromEvents derives rebalances from member logs, outside the polled
 // period [from, to].
-func (h *history) rebalancesFromEvents(reported []*reportedGeneration, from, to time.Time) {
+func (b rebalanceBuilder) rebalancesFromEvents(reported []*reportedGeneration, from, to time.Time) {
 	for i, t := range reported {
 		if i == 0 || !from.IsZero() && !t.at.Before(from) && !t.at.After(to) {
 			continue
@@ -180,15 +180,15 @@ func (h *history) rebalancesFromEvents(reported []*reportedGeneration, from, to 
 		before := reported[i-1]
 		r := &rebalance{at: t.at, source: SourceMember, before: before.group, after: t.group, beforeAt: before.at}
 		r.unseen = int(max(0, t.generation-before.generation-1))
-		h.rebalances = append(h.rebalances, r)
+		b.rebalances = append(b.rebalances, r)
 	}
-	slices.SortStableFunc(h.rebalances, func(a, b *rebalance) int { return a.at.Compare(b.at) })
+	slices.SortStableFunc(b.rebalances, func(a, b *rebalance) int { return a.at.Compare(b.at) })
 }
 
 // annotateFromEvents adds the causes, wait time and assignment time from member
 // logs to each rebalance.
-func (h *history) annotateFromEvents(reported []*reportedGeneration) {
-	for _, r := range h.rebalances {
+func (b rebalanceBuilder) annotateFromEvents(reported []*reportedGeneration) {
+	for _, r := range b.rebalances {
 		i := slices.IndexFunc(reported, func(t *reportedGeneration) bool { return t.isOf(r) })
 		if i < 0 {
 			continue
@@ -204,13 +204,13 @@ func (h *history) annotateFromEvents(reported []*reportedGeneration) {
 		if i == 0 || !r.waitedSince.IsZero() {
 			continue
 		}
-		first, last := h.joinedBetween(reported[i-1], t)
+		first, last := b.joinedBetween(reported[i-1], t)
 		if first.IsZero() {
 			continue
 		}
 		ended := cmp.Or(t.elected, t.at)
 		r.waitedSince, r.waited, r.waitSource = first, max(0, ended.Sub(first)), SourceMember
-		r.waitedForAbsent = ended.Sub(last) >= h.limits.Slow/2
+		r.waitedForAbsent = ended.Sub(last) >= b.limits.Slow/2
 	}
 }
 
@@ -227,9 +227,9 @@ func (t *reportedGeneration) isOf(r *rebalance) bool {
 // joinedBetween returns the first and the last join logged between two
 // generations. Only members of the later one count, because a rejected or
 // disconnected client keeps retrying.
-func (h *history) joinedBetween(before, after *reportedGeneration) (first, last time.Time) {
+func (b rebalanceBuilder) joinedBetween(before, after *reportedGeneration) (first, last time.Time) {
 	members := byID(after.group)
-	for _, o := range h.events[firstFrom(h.events, before.at):] {
+	for _, o := range b.events[firstFrom(b.events, before.at):] {
 		if o.At.After(after.at) {
 			break
 		}
@@ -249,14 +249,14 @@ func (h *history) joinedBetween(before, after *reportedGeneration) (first, last 
 
 // serverSideEvents returns, for each classic member that currently has
 // server-side assignment, its last event that shows it.
-func (h *history) serverSideEvents() []Observation {
+func (obs *observations) serverSideEvents() []Observation {
 	var all []Observation
-	for _, id := range slices.Sorted(maps.Keys(h.eventsBy)) {
+	for _, id := range slices.Sorted(maps.Keys(obs.eventsBy)) {
 		var serverSide *Observation
-		for i, o := range h.eventsBy[id] {
+		for i, o := range obs.eventsBy[id] {
 			switch o.Said.Kind {
 			case "leaderless":
-				serverSide = &h.eventsBy[id][i]
+				serverSide = &obs.eventsBy[id][i]
 			case "led", "closed", "left", "lost":
 				serverSide = nil
 			}

@@ -10,11 +10,11 @@ import (
 
 // loggedLeave reports whether the member logged that it left. Closing does not
 // count for a static member, which stays until its session expires.
-func (h *history) loggedLeave(d *departure) bool {
+func (c departureClassifier) loggedLeave(d *departure) bool {
 	from, to := d.rebalance.waitedOr(d.rebalance.at).Add(-2*time.Minute), d.rebalance.at.Add(2*time.Minute)
-	said := h.firstEvent(d.member, from, to, "left")
+	said := c.firstEvent(d.member, from, to, "left")
 	if said == nil && d.member.Instance == nil {
-		said = h.firstEvent(d.member, from, to, "closed")
+		said = c.firstEvent(d.member, from, to, "closed")
 	}
 	if said == nil {
 		return false
@@ -27,15 +27,15 @@ func (h *history) loggedLeave(d *departure) bool {
 // loggedEviction reports whether a KIP-848 member logged that it was fenced or
 // lost its partitions around the time of its removal. That means that its
 // heartbeats timed out or were rejected.
-func (h *history) loggedEviction(d *departure) bool {
+func (c departureClassifier) loggedEviction(d *departure) bool {
 	r := d.rebalance
 	if r.after.Type == "classic" || len(r.before.Members) == 0 {
 		return false
 	}
 	from, to := r.at.Add(-overlapWithin), r.at.Add(2*time.Minute)
-	said := h.firstEvent(d.member, from, to, "fenced")
+	said := c.firstEvent(d.member, from, to, "fenced")
 	if said == nil {
-		said = h.firstEvent(d.member, from, to, "lost")
+		said = c.firstEvent(d.member, from, to, "lost")
 	}
 	if said == nil {
 		return false
@@ -51,8 +51,8 @@ func (h *history) loggedEviction(d *departure) bool {
 // assumeExpired infers an expired session if the member has a log that shows no
 // leave, as for a crashed or disconnected process. The log may be incomplete,
 // so the result is never certain.
-func (h *history) assumeExpired(d *departure) {
-	said := h.eventsBy[d.member.ID]
+func (c departureClassifier) assumeExpired(d *departure) {
+	said := c.eventsBy[d.member.ID]
 	hasLog := false
 	for _, o := range said {
 		hasLog = hasLog || o.Said.Kind == "joining" || o.Said.Kind == "assigned"
@@ -64,7 +64,7 @@ func (h *history) assumeExpired(d *departure) {
 		}
 		return false
 	})
-	session := h.sessionOf(d.member)
+	session := c.sessionOf(d.member)
 	if !hasLog || last == nil || session == 0 || d.rebalance.at.Sub(last.At) < session*8/10 {
 		return // no usable log, or too early for a session timeout
 	}

@@ -23,10 +23,10 @@ type state struct {
 // states returns the group's states in time order. Log records take precedence
 // over polls, which are late and use another clock. Polls still cover a classic
 // rebalance in progress, which has no record yet.
-func (h *history) states() []state {
+func (b timelineBuilder) states() []state {
 	var all []state
-	if !h.isLogged {
-		for _, r := range h.rebalances {
+	if !b.isLogged {
+		for _, r := range b.rebalances {
 			if r.source != SourceMember {
 				continue
 			}
@@ -37,16 +37,16 @@ func (h *history) states() []state {
 		}
 	}
 	var open time.Time // start of the wait in progress
-	if n := len(h.waits); n > 0 && !h.waits[n-1].over {
-		open = h.waits[n-1].from
+	if n := len(b.waits); n > 0 && !b.waits[n-1].over {
+		open = b.waits[n-1].from
 	}
-	for _, o := range h.all {
+	for _, o := range b.all {
 		switch {
 		case o.Record != nil:
 			all = append(all, state{at: o.At, members: o.Record.Members, isNew: o.Record.Generation == 1})
-		case o.Look != nil && (!h.isLogged || !open.IsZero() && !o.At.Before(open) && o.Look.Type == "classic"):
+		case o.Look != nil && (!b.isLogged || !open.IsZero() && !o.At.Before(open) && o.Look.Type == "classic"):
 			all = append(all, state{at: o.At, members: o.Look.Members})
-		case o.Absent && !h.isLogged:
+		case o.Absent && !b.isLogged:
 			all = append(all, state{at: o.At})
 		}
 	}
@@ -87,10 +87,10 @@ type membership struct {
 
 // memberships returns all memberships by start time. A new member's starts when
 // it is first observed, before it has partitions.
-func (h *history) memberships(states []state, end time.Time) []*membership {
+func (b timelineBuilder) memberships(states []state, end time.Time) []*membership {
 	var all []*membership
 	open := map[string]*membership{}
-	waits := h.waitingMembers()
+	waits := b.waitingMembers()
 	for i, s := range states {
 		are := make(map[string]bool, len(s.members))
 		for _, m := range s.members {
@@ -127,14 +127,14 @@ func (h *history) memberships(states []state, end time.Time) []*membership {
 	}
 	slices.SortStableFunc(all, func(a, b *membership) int { return a.From.Compare(b.From) })
 	departed := map[string][]*departure{}
-	for _, d := range h.gone {
+	for _, d := range b.gone {
 		departed[d.member.ID] = append(departed[d.member.ID], d)
 	}
 	for _, l := range all {
 		l.lastHeard = l.To
 		for _, d := range departed[l.member.ID] {
 			if l.isGone && d.rebalance.at.After(l.From) && l.departure == nil {
-				l.departure, l.lastHeard = d, h.lastHeard(d, *l)
+				l.departure, l.lastHeard = d, b.lastHeard(d, *l)
 			}
 		}
 	}
@@ -143,10 +143,10 @@ func (h *history) memberships(states []state, end time.Time) []*membership {
 
 // waitingMembers returns a membership without partitions for each member that
 // polls show during a classic rebalance.
-func (h *history) waitingMembers() map[string]*membership {
+func (b timelineBuilder) waitingMembers() map[string]*membership {
 	all := map[string]*membership{}
-	for _, w := range h.waits {
-		for _, o := range h.polls {
+	for _, w := range b.waits {
+		for _, o := range b.polls {
 			if o.At.Before(w.from) || o.At.After(w.to) || o.Look.Type != "classic" {
 				continue
 			}
@@ -170,18 +170,18 @@ func (l *membership) end(at time.Time) { l.To, l.had[len(l.had)-1].To = at, at }
 const defaultSession = 45 * time.Second
 
 // lastHeard estimates when a departed member was last alive.
-func (h *history) lastHeard(d *departure, l membership) time.Time {
+func (b timelineBuilder) lastHeard(d *departure, l membership) time.Time {
 	r := d.rebalance
 	at := r.waitedOr(l.To)
 	switch {
 	case d.how == howLeft && d.why[0].Source == SourceMember:
 		at = d.why[0].At // from its own log
 	case d.how == howExpired:
-		if r.waited >= h.limits.Slow {
+		if r.waited >= b.limits.Slow {
 			at = r.at // the group waited until the session expired
 		}
-		at = at.Add(-cmp.Or(h.sessionOf(d.member), defaultSession))
-		if last := h.lastCommit(l); last.After(at) {
+		at = at.Add(-cmp.Or(b.sessionOf(d.member), defaultSession))
+		if last := b.lastCommit(l); last.After(at) {
 			at = last
 		}
 	}
@@ -196,12 +196,12 @@ func (h *history) lastHeard(d *departure, l membership) time.Time {
 
 // lastCommit returns the last commit in a partition that the member owned, or
 // zero.
-func (h *history) lastCommit(l membership) time.Time {
+func (b timelineBuilder) lastCommit(l membership) time.Time {
 	var last time.Time
 	for _, had := range slices.Backward(l.had) {
 		for _, topic := range had.Partitions {
 			for _, p := range topic.Partitions {
-				commits := h.commits[partition{topic.Topic, p}]
+				commits := b.commits[partition{topic.Topic, p}]
 				if i := firstFrom(commits, had.To); i > 0 && commits[i-1].At.After(had.From) && commits[i-1].At.After(last) {
 					last = commits[i-1].At
 				}

@@ -32,14 +32,14 @@ type outcome struct {
 
 func (f outcome) away() time.Duration { return f.back.Sub(f.rebalance.at) }
 
-func (h *history) outcomesOf(rebalances []*rebalance, departures []*departure) outcomes {
+func outcomesOf(h *history, rebalances []*rebalance, departures []*departure) outcomes {
 	all := outcomes{rebalances: rebalances, gone: map[*rebalance][]outcome{}}
 	if n := len(h.all); n > 0 {
 		all.end = h.all[n-1].At
 	}
 	returns := map[*rebalance]int{}
 	for _, d := range departures {
-		one := outcome{departure: d, back: h.refounded(d), shared: d.rebalance.sameName(d.member) > 1}
+		one := outcome{departure: d, back: refounded(h, d), shared: d.rebalance.sameName(d.member) > 1}
 		if d.returned != nil {
 			one.back = d.returned.at
 			returns[d.returned]++
@@ -59,7 +59,7 @@ func (h *history) outcomesOf(rebalances []*rebalance, departures []*departure) o
 
 // refounded returns when a departed client joined the group after it was
 // deleted and recreated, or zero.
-func (h *history) refounded(d *departure) time.Time {
+func refounded(h *history, d *departure) time.Time {
 	for _, at := range h.founders[identityOf(d.member.MemberRef)] {
 		if at.After(d.rebalance.at) {
 			return at
@@ -172,7 +172,7 @@ func (n tally) clauses() []string {
 
 // summarize writes the verdict on ordinary rebalances, with advice if members
 // restarted.
-func (h *history) summarize(f outcomes, v *finding) {
+func summarize(h *history, f outcomes, v *finding) {
 	n := f.count()
 	var parts []string
 	if f.joined > 0 {
@@ -189,7 +189,7 @@ func (h *history) summarize(f outcomes, v *finding) {
 	case v.Explains == 1 && (h.software == consumers || h.software == candidates):
 		parts = append(parts, "a member requested it")
 	default:
-		parts = append(parts, h.describeRequested(f.requested))
+		parts = append(parts, describeRequested(h, f.requested))
 	}
 	if followed := v.Explains - len(f.rebalances); followed > 0 && len(parts) > 0 {
 		what := many(followed, "rebalance") + " followed from an earlier one"
@@ -234,7 +234,7 @@ func (h *history) summarize(f outcomes, v *finding) {
 }
 
 // describeRequested describes n rebalances that members requested.
-func (h *history) describeRequested(n int) string {
+func describeRequested(h *history, n int) string {
 	rebalances := many(n, "rebalance")
 	switch h.software {
 	case connect:

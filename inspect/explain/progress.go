@@ -40,16 +40,16 @@ type Backlog struct {
 
 func (b *Backlog) name() string { return fmt.Sprintf("%s-%d", b.Topic, b.Partition) }
 
-// withoutProgress returns the findings for backlogs whose committed offset does not move.
-func (h *history) withoutProgress() []*finding {
+// detectStalls returns the findings for backlogs whose committed offset does not move.
+func detectStalls(h *history) []*finding {
 	var blocked, stalled []Observation
-	advanced := h.selfAssigned()
+	advanced := selfAssigned(h)
 	for _, o := range h.backlogs {
 		b := o.Backlog
 		switch {
 		case b.Waited < h.limits.StallAfter:
 			continue
-		case h.isStalled(o), !h.isEmpty():
+		case isStalled(h, o), !h.isEmpty():
 		case advanced.Before(o.At.Add(h.limits.StallAfter - b.Waited)):
 			continue // nobody consumes it, or the next commit is not due yet
 		}
@@ -61,22 +61,22 @@ func (h *history) withoutProgress() []*finding {
 	}
 	var found []*finding
 	if len(blocked) > 0 {
-		found = append(found, h.blocked(blocked))
+		found = append(found, blockedFinding(h, blocked))
 	}
 	if len(stalled) > 0 {
-		found = append(found, h.stalled(stalled))
+		found = append(found, stalledFinding(h, stalled))
 	}
 	return found
 }
 
 // stallFinding quotes the backlogs, and also returns the most telling one.
-func (h *history) stallFinding(cause Cause, backlogs []Observation) (*finding, *Backlog) {
+func stallFinding(h *history, cause Cause, backlogs []Observation) (*finding, *Backlog) {
 	v := find(cause, Possible, "")
 	slices.SortStableFunc(backlogs, func(a, b Observation) int { return cmp.Compare(b.Backlog.Waited, a.Backlog.Waited) })
 	worst, members := backlogs[0].Backlog, map[string]watch.MemberRef{}
 	for _, o := range backlogs {
 		b := o.Backlog
-		if v.Sure == Possible && h.isStalled(o) && !b.Unconfirmed {
+		if v.Sure == Possible && isStalled(h, o) && !b.Unconfirmed {
 			v.Sure, worst = Likely, b
 		}
 		position, owner := "has no committed offset", "it has no owner now"
@@ -104,8 +104,8 @@ func waitedIn(worst *Backlog, n int) string {
 	return text
 }
 
-func (h *history) blocked(backlogs []Observation) *finding {
-	v, worst := h.stallFinding(OpenTransaction, backlogs)
+func blockedFinding(h *history, backlogs []Observation) *finding {
+	v, worst := stallFinding(h, OpenTransaction, backlogs)
 	t := worst.Transaction
 	v.Says = fmt.Sprintf("Records have waited for %s: read_committed consumers cannot read past offset %d while %s is open.", waitedIn(worst, len(backlogs)), t.Offset, t)
 	v.Do = doFindProducer
@@ -115,10 +115,10 @@ func (h *history) blocked(backlogs []Observation) *finding {
 	return v
 }
 
-func (h *history) stalled(backlogs []Observation) *finding {
-	v, worst := h.stallFinding(Stalled, backlogs)
+func stalledFinding(h *history, backlogs []Observation) *finding {
+	v, worst := stallFinding(h, Stalled, backlogs)
 	v.Says = fmt.Sprintf("The group is not committing: records have waited for %s.", waitedIn(worst, len(backlogs)))
-	departures := h.ownersGone(worst, backlogs[0].At)
+	departures := ownersGone(h, worst, backlogs[0].At)
 	switch {
 	case departures >= 2:
 		v.Says += fmt.Sprintf(" Its owner went away %s in that time, as in a crash loop.", times(departures))
@@ -142,12 +142,12 @@ func (h *history) stalled(backlogs []Observation) *finding {
 
 // isStalled reports whether a backlog has waited under an owner for long enough, or has outlasted
 // several owners. Members that exit on their first record own the partition for only a moment each.
-func (h *history) isStalled(o Observation) bool {
-	return o.Backlog.Stalled || h.ownersGone(o.Backlog, o.At) >= minRepeats
+func isStalled(h *history, o Observation) bool {
+	return o.Backlog.Stalled || ownersGone(h, o.Backlog, o.At) >= minRepeats
 }
 
 // ownersGone counts the owners that went away while a backlog, observed at now, was waiting.
-func (h *history) ownersGone(b *Backlog, now time.Time) (n int) {
+func ownersGone(h *history, b *Backlog, now time.Time) (n int) {
 	for _, d := range h.gone {
 		if now.Sub(d.rebalance.at) <= b.Waited && owns(d.member, b) {
 			n++
@@ -163,13 +163,13 @@ func owns(m watch.Member, b *Backlog) bool {
 }
 
 // isEmpty reports whether the last poll showed no members.
-func (h *history) isEmpty() bool {
-	return len(h.polls) > 0 && len(h.polls[len(h.polls)-1].Look.Members) == 0
+func (obs *observations) isEmpty() bool {
+	return len(obs.polls) > 0 && len(obs.polls[len(obs.polls)-1].Look.Members) == 0
 }
 
 // selfAssigned returns when the offsets of a group without members last advanced, if they keep
 // advancing, as with consumers that assign partitions themselves. Otherwise it returns zero.
-func (h *history) selfAssigned() time.Time {
+func selfAssigned(h *history) time.Time {
 	if !h.isEmpty() {
 		return time.Time{}
 	}
@@ -199,9 +199,9 @@ func (h *history) selfAssigned() time.Time {
 
 // withProgress adds the group's progress to the findings about its rebalances. A stall replaces
 // the verdict Fine, and precedes every verdict that does not name a fault.
-func (h *history) withProgress(all []*finding) []*finding {
-	if v := h.ordinary; v.Cause == Empty {
-		if at := h.selfAssigned(); !at.IsZero() {
+func withProgress(h *history, ordinary *finding, all []*finding) []*finding {
+	if v := ordinary; v.Cause == Empty {
+		if at := selfAssigned(h); !at.IsZero() {
 			v.Cause, v.Sure, v.Do, v.Members = Fine, Likely, doNothing, nil
 			v.Says = "The group has no members, but its offsets keep advancing: its consumers assign partitions themselves, as Flink does."
 			v.quote(at, h.commitSource(), "the last commit that advanced an offset")
@@ -210,7 +210,7 @@ func (h *history) withProgress(all []*finding) []*finding {
 			v.Says += fmt.Sprintf(" Records have waited for %s.", waitedIn(worst.Backlog, len(h.backlogs)))
 		}
 	}
-	stalls := h.withoutProgress()
+	stalls := detectStalls(h)
 	if len(stalls) == 0 {
 		return all
 	}

@@ -104,120 +104,38 @@ func (r *rebalance) replaced() map[string]watch.Member {
 	return r.back
 }
 
-// history holds a group's observations in time order, and what is derived from
-// them.
-type history struct {
-	group      string
-	limits     Limits
-	all        []Observation
-	rebalances []*rebalance
-	polls      []Observation // observations with Look
-	waits      []wait
-	commits    map[partition][]Observation
-	backlogs   []Observation
-	events     []Observation
-	eventsBy   map[string][]Observation // events, by member ID
-	// eventsByInstance holds events that static members logged before they had an
-	// ID.
-	eventsByInstance map[string][]Observation
-	// assignorSwitches holds each member's switches to and from server-side
-	// assignment.
-	assignorSwitches map[string][]Observation
-	assignorRuns     []assignorRun // slow runs only
-	sizes            map[string][]Observation
-	timeouts         map[string]timeouts      // by member
-	founders         map[identity][]time.Time // when each client was an initial member of a new or recreated group
-	software         software
-	gone             []*departure // set by findings
-	late             []delay      // set by findings
-	ordinary         *finding     // claims the ordinary rebalances
-	isLogged         bool         // __consumer_offsets has generations of the group
-	isRead           bool         // __consumer_offsets has any record of the group
-	isReported       bool         // member logs have generations or epochs
-}
+// rebalanceBuilder reconstructs a history's rebalances.
+type rebalanceBuilder struct{ *history }
 
-type partition struct {
-	topic     string
-	partition int32
-}
-
-// timeouts are the values that a member sent when it joined.
-type timeouts struct{ session, rebalance time.Duration }
-
-func newHistory(group string, observations []Observation, limits Limits) *history {
-	h := &history{
-		group: group, ordinary: find(Fine, Certain, doNothing), limits: limits.withDefaults(),
-		commits: map[partition][]Observation{}, sizes: map[string][]Observation{}, timeouts: map[string]timeouts{}, eventsBy: map[string][]Observation{}, eventsByInstance: map[string][]Observation{}, assignorSwitches: map[string][]Observation{},
-		founders: map[identity][]time.Time{},
-	}
-	h.all = slices.Clone(observations)
-	slices.SortStableFunc(h.all, func(a, b Observation) int { return a.At.Compare(b.At) })
-	// Prefer commits from the log: a poll shows only when a commit was noticed.
-	logged := slices.ContainsFunc(h.all, func(o Observation) bool { return o.Commit != nil && o.Source == SourceLog })
-	for _, o := range h.all {
-		h.isRead = h.isRead || o.Source == SourceLog
-		switch {
-		case o.Look != nil:
-			h.polls = append(h.polls, o)
-		case o.Commit != nil && (o.Source == SourceLog || !logged):
-			key := partition{o.Commit.Topic, o.Commit.Partition}
-			h.commits[key] = append(h.commits[key], o)
-		case o.Backlog != nil:
-			h.backlogs = append(h.backlogs, o)
-		case o.Topic != nil:
-			h.sizes[o.Topic.Topic] = append(h.sizes[o.Topic.Topic], o)
-		case o.Said != nil:
-			h.events = append(h.events, o)
-			if s := o.Said; s.Member != "" {
-				h.eventsBy[s.Member] = append(h.eventsBy[s.Member], o)
-				if s.Kind == "leaderless" || s.Kind == "led" {
-					h.assignorSwitches[s.Member] = append(h.assignorSwitches[s.Member], o)
-				}
-				if s.RebalanceTimeout > 0 {
-					h.timeouts[s.Member] = timeouts{s.SessionTimeout.Duration(), s.RebalanceTimeout.Duration()}
-				}
-			} else if s.Instance != "" {
-				h.eventsByInstance[s.Instance] = append(h.eventsByInstance[s.Instance], o)
-			}
-		case o.Record != nil:
-			h.isLogged = true
-			for _, m := range o.Record.Members {
-				h.timeouts[m.ID] = timeouts{m.SessionTimeout.Duration(), m.RebalanceTimeout.Duration()}
-			}
-		}
-	}
-	h.findSoftware()
-	h.assignorRuns = h.slowAssignorRuns()
-	h.findWaits()
-	reported := h.reportedGenerations()
-	if h.isLogged {
-		h.rebalancesFromLog()
+func (b rebalanceBuilder) build() {
+	reported := b.reportedGenerations()
+	if b.isLogged {
+		b.rebalancesFromLog()
 	} else {
-		h.rebalancesFromPolls()
+		b.rebalancesFromPolls()
 		var from, to time.Time
-		if n := len(h.polls); n > 0 {
-			from, to = h.polls[0].At, h.polls[n-1].At
+		if n := len(b.polls); n > 0 {
+			from, to = b.polls[0].At, b.polls[n-1].At
 		}
-		h.rebalancesFromEvents(reported, from, to)
-		h.rebalancesFromEpochs(from, to)
+		b.rebalancesFromEvents(reported, from, to)
+		b.rebalancesFromEpochs(from, to)
 	}
-	h.annotateFromEvents(reported)
-	h.isReported = h.isReported || len(reported) > 0
-	for _, r := range h.rebalances {
+	b.annotateFromEvents(reported)
+	b.isReported = b.isReported || len(reported) > 0
+	for _, r := range b.rebalances {
 		r.joined, r.left = compare(r.before, r.after)
-		r.software = h.software
+		r.software = b.software
 	}
-	h.timeWarmUps()
-	return h
+	b.timeWarmUps()
 }
 
 // rebalancesFromLog derives a rebalance from each pair of consecutive
 // generations.
-func (h *history) rebalancesFromLog() {
+func (b rebalanceBuilder) rebalancesFromLog() {
 	var last *watch.Group
 	var lastAt time.Time
 	var back restart
-	for _, o := range h.all {
+	for _, o := range b.all {
 		if o.Record == nil {
 			continue
 		}
@@ -226,11 +144,11 @@ func (h *history) rebalancesFromLog() {
 			last = nil
 			continue
 		}
-		now := groupOf(h.group, record)
+		now := groupOf(b.group, record)
 		switch {
 		case last == nil:
 			for _, m := range now.Members {
-				h.founders[identityOf(m.MemberRef)] = append(h.founders[identityOf(m.MemberRef)], o.At)
+				b.founders[identityOf(m.MemberRef)] = append(b.founders[identityOf(m.MemberRef)], o.At)
 			}
 		case len(now.Members) == 0:
 			now.Type = last.Type // the record of an empty group has no type
@@ -248,15 +166,15 @@ func (h *history) rebalancesFromLog() {
 		}
 		r := &rebalance{at: o.At, source: SourceLog, before: *before, after: now, beforeAt: beforeAt, restarted: back.before(o.At)}
 		r.unseen = int(max(0, record.Generation-*before.Generation-1))
-		r.assignTime = h.assignTimeOf(record, *before, now)
-		if n := len(h.rebalances); n > 0 {
-			r.previous = h.rebalances[n-1]
+		r.assignTime = b.assignTimeOf(record, *before, now)
+		if n := len(b.rebalances); n > 0 {
+			r.previous = b.rebalances[n-1]
 		}
-		h.rebalances = append(h.rebalances, r)
+		b.rebalances = append(b.rebalances, r)
 	}
 	// Only polls show how long the group waited before each record.
-	for _, w := range h.waits {
-		for _, r := range h.rebalances {
+	for _, w := range b.waits {
+		for _, r := range b.rebalances {
 			if !r.at.Before(w.from) && (r.waitedSince.IsZero() && r.at.Sub(w.to) < 2*time.Second) {
 				r.waited, r.waitedSince, r.waitSource = w.preparing(), w.from, SourcePoll
 				break
@@ -284,12 +202,12 @@ func groupOf(name string, record *watch.GroupRecord) watch.Group {
 // was written, or 0 if unknown. When a static member is replaced, the record is
 // rewritten with the old state timestamp. Compaction may have removed the
 // original, so a time beyond the rebalance timeout is discarded too.
-func (h *history) assignTimeOf(record *watch.GroupRecord, before, after watch.Group) time.Duration {
+func (b rebalanceBuilder) assignTimeOf(record *watch.GroupRecord, before, after watch.Group) time.Duration {
 	if record.Entered.IsZero() || len(replaced(before, after)) > 0 {
 		return 0
 	}
 	planned := max(0, record.Written.Sub(record.Entered))
-	if longest := h.longestRebalance(after); longest > 0 && planned > longest+2*time.Second {
+	if longest := b.longestRebalance(after); longest > 0 && planned > longest+2*time.Second {
 		return 0
 	}
 	return planned
@@ -333,18 +251,18 @@ func sameMembers(a, b watch.Group) bool {
 }
 
 // rebalancesFromPolls derives rebalances from the differences between polls.
-func (h *history) rebalancesFromPolls() {
+func (b rebalanceBuilder) rebalancesFromPolls() {
 	differ := watch.NewDiffer(watch.Config{})
 	var settled *watch.Group
 	var back restart
-	for i := range h.polls {
-		o := h.polls[i]
+	for i := range b.polls {
+		o := b.polls[i]
 		events := differ.Groups(watch.GroupsLook{At: o.At, Groups: []watch.Group{*o.Look}})
 		for _, e := range events {
 			if e.Kind != watch.KindGeneration || settled == nil {
 				continue
 			}
-			if !h.waitedFor(o.Look) && replacedInPlace(*settled, *o.Look) {
+			if !b.waitedFor(o.Look) && replacedInPlace(*settled, *o.Look) {
 				back.note(o.At, *settled, *o.Look)
 				continue
 			}
@@ -352,17 +270,17 @@ func (h *history) rebalancesFromPolls() {
 			if e.Generation.Unseen != nil {
 				r.unseen = int(*e.Generation.Unseen)
 			}
-			for _, w := range h.waits {
+			for _, w := range b.waits {
 				if w.over && w.after == o.Look {
 					r.waited, r.waitedSince, r.assignTime, r.failed = w.preparing(), w.from, w.completing(), w.failedSyncs() > 0 || w.assignorFails()
 					r.waitSource = SourcePoll
 				}
 			}
-			h.rebalances = append(h.rebalances, r)
+			b.rebalances = append(b.rebalances, r)
 		}
 		if o.Look.Settled() {
 			if settled == nil {
-				h.addRebalanceInProgress(o)
+				b.addRebalanceInProgress(o)
 			}
 			settled = o.Look
 		}
@@ -370,8 +288,8 @@ func (h *history) rebalancesFromPolls() {
 }
 
 // waitedFor reports whether the group was unstable just before this poll.
-func (h *history) waitedFor(poll *watch.Group) bool {
-	return slices.ContainsFunc(h.waits, func(w wait) bool { return w.over && w.after == poll })
+func (obs *observations) waitedFor(poll *watch.Group) bool {
+	return slices.ContainsFunc(obs.waits, func(w wait) bool { return w.over && w.after == poll })
 }
 
 func compare(before, after watch.Group) (joined, left []watch.Member) {

@@ -38,11 +38,11 @@ func (u stall) tooLong(limits Limits) time.Duration {
 	return 0
 }
 
-// stalls finds KIP-848 members that lag behind the group epoch, which a member
+// laggingMembers finds KIP-848 members that lag behind the group epoch, which a member
 // reaches only after revoking partitions. Describe responses omit pending
 // revocations, so they are inferred: the partitions that disappear from a
 // member while it lags (see Kafka's CurrentAssignmentBuilder).
-func (h *history) stalls() []*stall {
+func laggingMembers(h *history) []*stall {
 	var all []*stall
 	open := map[string]*stall{}
 	had := map[string][]watch.TopicPartitions{} // at the previous poll
@@ -95,20 +95,20 @@ func without(list, others []watch.TopicPartitions) []string {
 	return rest
 }
 
-// slowReconciliation finds KIP-848 members that are slow to revoke partitions.
-func (h *history) slowReconciliation(departures []*departure) []*finding {
+// detectSlowReconciliation finds KIP-848 members that are slow to revoke partitions.
+func detectSlowReconciliation(h *history, departures []*departure) []*finding {
 	v := find(SlowToRejoin, Likely, h.advise(doRevokeSooner))
 	involved := map[string]watch.MemberRef{}
 	var longest time.Duration
 	waits := 0
 	prolonged := map[*rebalance]bool{}
-	for _, u := range h.stalls() {
+	for _, u := range laggingMembers(h) {
 		lasted := u.tooLong(h.limits)
 		if lasted == 0 {
 			continue
 		}
 		involved[u.member.ID] = u.member.MemberRef
-		h.late = append(h.late, delay{u.member.ID, Span{u.last.Add(-lasted), u.last}})
+		v.late = append(v.late, delay{u.member.ID, Span{u.last.Add(-lasted), u.last}})
 		longest = max(longest, lasted)
 		waits++
 		for _, r := range h.rebalances {
@@ -127,7 +127,7 @@ func (h *history) slowReconciliation(departures []*departure) []*finding {
 		return nil
 	}
 	// This also explains members that were removed at their rebalance timeout.
-	h.alsoDropped(departures, involved, v)
+	alsoDropped(h, departures, involved, v)
 	if last := h.polls[len(h.polls)-1]; last.Look.Settled() {
 		v.Do = unlessOften(waits >= minRepeats, "such slow batches are rare", v.Do)
 	}

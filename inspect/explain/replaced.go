@@ -23,10 +23,10 @@ type replacement struct {
 	joined *rebalance
 }
 
-// replacedByOthers finds deployments in which new members have new names, like the pods of a
+// detectReplacements finds deployments in which new members have new names, like the pods of a
 // Kubernetes Deployment.
-func (h *history) replacedByOthers(departures []*departure) *finding {
-	pairs := h.replacements(departures)
+func detectReplacements(h *history, departures []*departure) *finding {
+	pairs := replacements(h, departures)
 	if len(pairs) < minReplacements {
 		return nil
 	}
@@ -69,7 +69,7 @@ func (h *history) replacedByOthers(departures []*departure) *finding {
 // replacements pairs departures with differently named members that joined at
 // about the same time. To exclude autoscaling, the new member must remain, or
 // be replaced in turn by a later deployment.
-func (h *history) replacements(departures []*departure) []replacement {
+func replacements(h *history, departures []*departure) []replacement {
 	var pairs []replacement
 	taken := map[string]bool{}
 	for _, d := range departures {
@@ -92,7 +92,7 @@ func (h *history) replacements(departures []*departure) []replacement {
 		return nil
 	}
 	stays := map[string]bool{}
-	for _, m := range h.beforeShutdown().after.Members {
+	for _, m := range beforeShutdown(h).after.Members {
 		stays[m.ID] = true
 	}
 	var valid []replacement
@@ -108,7 +108,7 @@ func (h *history) replacements(departures []*departure) []replacement {
 
 // beforeShutdown returns the last rebalance or, if all members have left since,
 // the last one in which a member joined.
-func (h *history) beforeShutdown() *rebalance {
+func beforeShutdown(h *history) *rebalance {
 	i := len(h.rebalances) - 1
 	if len(h.rebalances[i].after.Members) == 0 {
 		for i > 0 && len(h.rebalances[i].joined) == 0 {

@@ -7,8 +7,8 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// resetters returns the IDs of the clients that joined only to reset the group's offsets.
-func (h *history) resetters() map[string]bool {
+// findResetters returns the IDs of the clients that joined only to reset the group's offsets.
+func findResetters(h *history) map[string]bool {
 	ids := map[string]bool{}
 	for _, o := range h.all {
 		var members []watch.Member
@@ -27,9 +27,9 @@ func (h *history) resetters() map[string]bool {
 	return ids
 }
 
-// liveResets claims the rebalances that pause and resume the group for a live reset, unless a real
+// detectLiveResets claims the rebalances that pause and resume the group for a live reset, unless a real
 // member also joined or left in them.
-func (h *history) liveResets(resetters map[string]bool) []*finding {
+func detectLiveResets(h *history, resetters map[string]bool) []*finding {
 	v := find(LiveReset, Certain, doNothingForReset)
 	is := func(m watch.Member) bool { return resetters[m.ID] }
 	isOther := func(m watch.Member) bool { return !resetters[m.ID] }

@@ -47,7 +47,7 @@ func clientsIn(departures []*departure) [][]*departure {
 // crashLoops returns the departures of clients that repeatedly leave and
 // return. A deployment restarts every member, so only departures in excess of
 // another client's count. The shutdown of the whole group does not count.
-func (h *history) crashLoops(departures []*departure) [][]*departure {
+func crashLoops(h *history, departures []*departure) [][]*departure {
 	clients := clientsIn(departures)
 	for i := range clients {
 		clients[i] = slices.DeleteFunc(clients[i], func(d *departure) bool { return !d.mayBeRestart() })
@@ -61,7 +61,7 @@ func (h *history) crashLoops(departures []*departure) [][]*departure {
 		}
 	}
 	return slices.DeleteFunc(clients, func(all []*departure) bool {
-		if n := len(all); n > 0 && h.emptiedWithin(all[n-1].rebalance, crashedWithin) {
+		if n := len(all); n > 0 && emptiedWithin(h, all[n-1].rebalance, crashedWithin) {
 			all = returned(all)
 		}
 		return len(all)-deployments < minRepeats || !isOften(len(all), meanGap(all))
@@ -70,7 +70,7 @@ func (h *history) crashLoops(departures []*departure) [][]*departure {
 
 // emptiedWithin reports whether the history ends with an empty group, at most
 // the given time after r.
-func (h *history) emptiedWithin(r *rebalance, within time.Duration) bool {
+func emptiedWithin(h *history, r *rebalance, within time.Duration) bool {
 	last := h.rebalances[len(h.rebalances)-1]
 	return len(last.after.Members) == 0 && last.at.Sub(r.at) <= within
 }
@@ -119,8 +119,8 @@ func meanGap(all []*departure) time.Duration {
 	return all[len(all)-1].rebalance.at.Sub(all[0].rebalance.at) / time.Duration(len(all)-1)
 }
 
-// rolling finds rolling restarts.
-func (h *history) rolling(departures []*departure, loops [][]*departure) []*finding {
+// detectRollingRestarts finds rolling restarts.
+func detectRollingRestarts(h *history, departures []*departure, loops [][]*departure) []*finding {
 	inLoop := map[*departure]bool{}
 	for _, d := range slices.Concat(loops...) {
 		inLoop[d] = true
@@ -199,9 +199,9 @@ func deploymentsIn(departures []*departure) [][]*departure {
 	return slices.DeleteFunc(all, func(one []*departure) bool { return one[0].rebalance == one[len(one)-1].rebalance })
 }
 
-// repeated returns a finding per crash-looping client, or a single finding if
+// detectCrashLoops returns a finding per crash-looping client, or a single finding if
 // there are many.
-func (h *history) repeated(loops [][]*departure) []*finding {
+func detectCrashLoops(h *history, loops [][]*departure) []*finding {
 	var open [][]*departure
 	for _, all := range loops {
 		if all = slices.DeleteFunc(slices.Clone(all), func(d *departure) bool { return d.rebalance.by != nil }); len(all) > 0 {
@@ -211,11 +211,11 @@ func (h *history) repeated(loops [][]*departure) []*finding {
 	if len(open) < minRepeats {
 		var found []*finding
 		for _, all := range open {
-			found = append(found, h.crashLoop(all))
+			found = append(found, crashLoop(h, all))
 		}
 		return found
 	}
-	v := h.crashLoop(slices.Concat(open...))
+	v := crashLoop(h, slices.Concat(open...))
 	var clients []watch.MemberRef
 	most := 0
 	for _, all := range open {
@@ -227,7 +227,7 @@ func (h *history) repeated(loops [][]*departure) []*finding {
 }
 
 // crashLoop builds a finding from the departures of one or more clients.
-func (h *history) crashLoop(all []*departure) *finding {
+func crashLoop(h *history, all []*departure) *finding {
 	v := find(LeavesRepeatedly, Certain, h.advise(doFindCrash))
 	if all[0].member.Instance == nil && h.software != candidates {
 		v.Do += " " + h.advise(doBeStaticMeanwhile)

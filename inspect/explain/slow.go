@@ -11,14 +11,14 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// slow finds rebalances that waited a long time for members to rejoin.
-func (h *history) slow(departures []*departure) []*finding {
+// detectSlowRejoins finds rebalances that waited a long time for members to rejoin.
+func detectSlowRejoins(h *history, departures []*departure) []*finding {
 	v := find(SlowToRejoin, Likely, "")
 	involved := map[string]watch.MemberRef{}
 	var longest time.Duration
 	waits, isDropped := 0, false
 	for _, r := range h.rebalances {
-		if r.waited < h.limits.Slow || len(r.before.Members) == 0 || h.waitedForAssignor(r) {
+		if r.waited < h.limits.Slow || len(r.before.Members) == 0 || waitedForAssignor(h, r) {
 			continue
 		}
 		if slices.ContainsFunc(departures, func(d *departure) bool {
@@ -29,7 +29,7 @@ func (h *history) slow(departures []*departure) []*finding {
 		waits++
 		v.Prolongs++
 		longest = max(longest, r.waited)
-		v.quote(r.waitedSince, r.waitSource, fmt.Sprintf("before %s the group waited for its members for at least %s%s", generationOf(r), about.Duration(r.waited), h.bound(r.before)))
+		v.quote(r.waitedSince, r.waitSource, fmt.Sprintf("before %s the group waited for its members for at least %s%s", generationOf(r), about.Duration(r.waited), describeBound(h, r.before)))
 		found := false
 		for _, d := range departures {
 			if d.rebalance == r && d.how == howDropped {
@@ -43,10 +43,10 @@ func (h *history) slow(departures []*departure) []*finding {
 			}
 		}
 		if !found {
-			h.findLateMember(r, involved, v)
+			findLateMember(h, r, involved, v)
 		}
 	}
-	h.alsoDropped(departures, involved, v)
+	alsoDropped(h, departures, involved, v)
 	if w := h.waiting(); w != nil {
 		last := h.polls[len(h.polls)-1]
 		before := last.Look
@@ -55,18 +55,18 @@ func (h *history) slow(departures []*departure) []*finding {
 		}
 		waits++
 		longest = max(longest, w.preparing())
-		v.quote(w.from, SourcePoll, fmt.Sprintf("the group has waited for its members since then, for at least %s%s", about.Duration(w.preparing()), h.bound(*before)))
+		v.quote(w.from, SourcePoll, fmt.Sprintf("the group has waited for its members since then, for at least %s%s", about.Duration(w.preparing()), describeBound(h, *before)))
 		open := &rebalance{at: last.At, waitedSince: w.from, before: *before, waited: w.preparing()}
 		listed := byID(*last.Look) // the group does not wait for a member that it has removed
 		open.before.Members = slices.DeleteFunc(slices.Clone(before.Members), func(m watch.Member) bool {
 			_, ok := listed[m.ID]
 			return !ok
 		})
-		h.findLateMember(open, involved, v)
+		findLateMember(h, open, involved, v)
 	}
 	if waits == 0 {
-		if waits = h.slowByCommits(involved, v, &longest); waits == 0 {
-			return h.slowReconciliation(departures)
+		if waits = slowByCommits(h, involved, v, &longest); waits == 0 {
+			return detectSlowReconciliation(h, departures)
 		}
 	}
 	v.Members, v.Do = sortedRefs(involved), h.advise(doRejoinSooner)
@@ -84,7 +84,7 @@ func (h *history) slow(departures []*departure) []*finding {
 
 // alsoDropped attributes the unclassified departures of a client that was
 // dropped once to the same cause.
-func (h *history) alsoDropped(departures []*departure, dropped map[string]watch.MemberRef, v *finding) {
+func alsoDropped(h *history, departures []*departure, dropped map[string]watch.MemberRef, v *finding) {
 	names := map[identity]bool{}
 	for _, ref := range dropped {
 		names[identityOf(ref)] = true
@@ -98,7 +98,7 @@ func (h *history) alsoDropped(departures []*departure, dropped map[string]watch.
 	}
 }
 
-func (h *history) bound(g watch.Group) string {
+func describeBound(h *history, g watch.Group) string {
 	if longest := h.longestRebalance(g); longest > 0 {
 		return fmt.Sprintf("; it waits up to %s, the longest rebalance timeout", about.Duration(longest))
 	}
@@ -109,15 +109,15 @@ func (h *history) bound(g watch.Group) string {
 // starting group waits for each new member (group.initial.rebalance.delay.ms),
 // so if the group may be starting, the wait counts only if no member joined for
 // Slow.
-func (h *history) waiting() *wait {
-	if len(h.waits) == 0 {
+func (obs *observations) waiting() *wait {
+	if len(obs.waits) == 0 {
 		return nil
 	}
-	w := &h.waits[len(h.waits)-1]
-	if w.over || w.preparing() < h.limits.Slow || w.completing() > w.preparing() {
+	w := &obs.waits[len(obs.waits)-1]
+	if w.over || w.preparing() < obs.limits.Slow || w.completing() > w.preparing() {
 		return nil
 	}
-	if starts := w.before == nil || len(w.before.Members) == 0; starts && w.longestQuiet < h.limits.Slow {
+	if starts := w.before == nil || len(w.before.Members) == 0; starts && w.longestQuiet < obs.limits.Slow {
 		return nil
 	}
 	return w
@@ -125,7 +125,7 @@ func (h *history) waiting() *wait {
 
 // findLateMember identifies the member that rejoined late, from member logs or
 // else from commits.
-func (h *history) findLateMember(r *rebalance, involved map[string]watch.MemberRef, v *finding) {
+func findLateMember(h *history, r *rebalance, involved map[string]watch.MemberRef, v *finding) {
 	members := byID(r.before)
 	until := cmp.Or(r.allJoined, r.at.Add(time.Second)) // later events belong to the next rebalance
 	joins := map[string]*Observation{}                  // each member's last join
@@ -147,7 +147,7 @@ func (h *history) findLateMember(r *rebalance, involved map[string]watch.MemberR
 	}
 	if last != nil && last.At.Sub(since) >= h.limits.Slow/2 {
 		involved[last.Said.Member] = members[last.Said.Member].MemberRef
-		h.late = append(h.late, delay{last.Said.Member, Span{r.waitedSince, last.At}})
+		v.late = append(v.late, delay{last.Said.Member, Span{r.waitedSince, last.At}})
 		v.Sure = Certain
 		v.quote(last.At, SourceMember, fmt.Sprintf("%s was the last to report joining, %s after the group began to wait", named(members[last.Said.Member].MemberRef), about.Duration(last.At.Sub(r.waitedSince))))
 		return
@@ -155,13 +155,13 @@ func (h *history) findLateMember(r *rebalance, involved map[string]watch.MemberR
 	if r.waitedSince.IsZero() {
 		return
 	}
-	h.lateByCommits(r, involved, v)
+	lateByCommits(h, r, involved, v)
 }
 
 // lateByCommits identifies late members from commits. A member that has
 // rejoined commits nothing until the group is stable, and one that polls slowly
 // commits rarely.
-func (h *history) lateByCommits(r *rebalance, involved map[string]watch.MemberRef, v *finding) {
+func lateByCommits(h *history, r *rebalance, involved map[string]watch.MemberRef, v *finding) {
 	counted := 0
 	var active, busy []watch.Member
 	texts := map[string]string{}
@@ -202,7 +202,7 @@ func (h *history) lateByCommits(r *rebalance, involved map[string]watch.MemberRe
 	}
 	for _, m := range late {
 		involved[m.ID] = m.MemberRef
-		h.late = append(h.late, delay{m.ID, Span{r.waitedSince, r.at}})
+		v.late = append(v.late, delay{m.ID, Span{r.waitedSince, r.at}})
 		v.quote(r.at, h.commitSource(), texts[m.ID])
 	}
 }
@@ -217,7 +217,7 @@ func isEager(assignor string) bool {
 
 // slowByCommits finds eager rebalances that no poll observed, in which one
 // member kept committing long after another had stopped.
-func (h *history) slowByCommits(involved map[string]watch.MemberRef, v *finding, longest *time.Duration) int {
+func slowByCommits(h *history, involved map[string]watch.MemberRef, v *finding, longest *time.Duration) int {
 	found := 0
 	for _, r := range h.rebalances {
 		if r.before.Assignor == nil || !isEager(*r.before.Assignor) || r.source != SourceLog || !r.waitedSince.IsZero() || h.polledBefore(r) {
@@ -255,15 +255,15 @@ func (h *history) slowByCommits(involved map[string]watch.MemberRef, v *finding,
 		v.Prolongs++
 		*longest = max(*longest, gap)
 		involved[slowest.ID] = slowest.MemberRef
-		h.late = append(h.late, delay{slowest.ID, Span{early, late}})
-		v.quote(late, SourceLog, fmt.Sprintf("before %s, %s continued to commit for %s after another member had stopped%s", generationOf(r), named(slowest.MemberRef), about.Duration(gap), h.bound(r.before)))
+		v.late = append(v.late, delay{slowest.ID, Span{early, late}})
+		v.quote(late, SourceLog, fmt.Sprintf("before %s, %s continued to commit for %s after another member had stopped%s", generationOf(r), named(slowest.MemberRef), about.Duration(gap), describeBound(h, r.before)))
 	}
 	return found
 }
 
 // polledBefore reports whether the coordinator was polled shortly before r.
-func (h *history) polledBefore(r *rebalance) bool {
-	return slices.ContainsFunc(h.polls, func(o Observation) bool {
-		return o.At.Before(r.at) && r.at.Sub(o.At) < h.limits.Slow
+func (obs *observations) polledBefore(r *rebalance) bool {
+	return slices.ContainsFunc(obs.polls, func(o Observation) bool {
+		return o.At.Before(r.at) && r.at.Sub(o.At) < obs.limits.Slow
 	})
 }

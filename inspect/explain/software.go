@@ -39,15 +39,15 @@ func softwareOf(g watch.Group) software {
 	return consumers
 }
 
-// findSoftware sets h.software from the latest observation that reveals it.
-func (h *history) findSoftware() {
-	for _, o := range h.all {
+// findSoftware sets obs.software from the latest observation that reveals it.
+func (obs *observations) findSoftware() {
+	for _, o := range obs.all {
 		switch {
 		case o.Look != nil && len(o.Look.Members) > 0:
-			h.software = softwareOf(*o.Look)
+			obs.software = softwareOf(*o.Look)
 		case o.Record != nil && len(o.Record.Members) > 0:
-			if found := softwareOf(groupOf(h.group, o.Record)); found != consumers {
-				h.software = found
+			if found := softwareOf(groupOf(obs.group, o.Record)); found != consumers {
+				obs.software = found
 			}
 		}
 	}
@@ -58,7 +58,7 @@ func (s MemberEvent) inElection() bool { return strings.HasPrefix(s.Protocol, el
 
 // adviceOnProtocols returns the advice for a protocol mismatch, where either
 // the client or the group may be an election.
-func (h *history) adviceOnProtocols(fromElection bool) string {
+func adviceOnProtocols(h *history, fromElection bool) string {
 	switch {
 	case fromElection:
 		return doRenameElection

@@ -121,26 +121,29 @@ type Period struct {
 // Replay is like [Diagnose], and also builds a [Timeline] of the period. It is a pure function.
 func Replay(group string, observations []Observation, limits Limits, period Period) Diagnosis {
 	h := newHistory(group, observations, limits)
-	d, all := h.diagnose()
-	d.Timeline = h.timeline(all, period)
+	d, all := diagnose(h)
+	d.Timeline = timelineBuilder{h}.timeline(all, period)
 	return d
 }
 
-func (h *history) timeline(all []*finding, period Period) *Timeline {
+// timelineBuilder derives a [Timeline] from a history and its findings.
+type timelineBuilder struct{ *history }
+
+func (b timelineBuilder) timeline(all []*finding, period Period) *Timeline {
 	t := &Timeline{Span: period.Span}
-	if n := len(h.all); n > 0 {
+	if n := len(b.all); n > 0 {
 		if t.From.IsZero() {
-			t.From = h.all[0].At
+			t.From = b.all[0].At
 		}
 		if t.To.IsZero() {
-			t.To = h.all[n-1].At
+			t.To = b.all[n-1].At
 		}
 		if period.Seen == nil {
-			period.Seen = []Span{{h.all[0].At, h.all[n-1].At}}
+			period.Seen = []Span{{b.all[0].At, b.all[n-1].At}}
 		}
 	}
 	t.From, t.To = t.From.UTC(), t.To.UTC()
-	for _, r := range h.rebalances {
+	for _, r := range b.rebalances {
 		if r.at.Before(t.From) || r.at.After(t.To) {
 			continue
 		}
@@ -150,11 +153,11 @@ func (h *history) timeline(all []*finding, period Period) *Timeline {
 		}
 		t.Rebalances = append(t.Rebalances, one)
 	}
-	states := h.states()
-	memberships := h.memberships(states, t.To)
-	t.Clients = h.clients(t, memberships, all)
-	t.Unowned = h.unowned(t, states, memberships)
-	t.Unseen = h.unseen(t, period.Seen)
+	states := b.states()
+	memberships := b.memberships(states, t.To)
+	t.Clients = b.clients(t, memberships, all)
+	t.Unowned = b.unowned(t, states, memberships)
+	t.Unseen = b.unseen(t, period.Seen)
 	return t
 }
 
@@ -179,13 +182,13 @@ const minUnseen = 2 * pollInterval
 // unseen returns the periods outside seen, and those in which generations are
 // missing. The time between consecutive generations in member logs counts as
 // observed.
-func (h *history) unseen(t *Timeline, seen []Span) []Span {
+func (b timelineBuilder) unseen(t *Timeline, seen []Span) []Span {
 	var lost []Span
-	first := slices.IndexFunc(h.all, func(o Observation) bool { return o.Record != nil })
-	if first >= 0 && (h.all[first].Record.Tombstone || h.all[first].Record.Generation > 1) {
-		lost = append(lost, Span{t.From, h.all[first].At}) // earlier records were compacted
+	first := slices.IndexFunc(b.all, func(o Observation) bool { return o.Record != nil })
+	if first >= 0 && (b.all[first].Record.Tombstone || b.all[first].Record.Generation > 1) {
+		lost = append(lost, Span{t.From, b.all[first].At}) // earlier records were compacted
 	}
-	for _, r := range h.rebalances {
+	for _, r := range b.rebalances {
 		switch {
 		case r.beforeAt.IsZero():
 		case r.unseen > 0:

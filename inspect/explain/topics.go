@@ -9,8 +9,8 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// subscriptions finds members that changed their subscription while they were in the group.
-func (h *history) subscriptions() []*finding {
+// detectSubscriptionChanges finds members that changed their subscription while they were in the group.
+func detectSubscriptionChanges(h *history) []*finding {
 	v := find(SubscriptionChanged, Certain, h.advise(doSubscribeAlike))
 	involved := map[string]watch.MemberRef{}
 	for _, r := range h.rebalances {
@@ -54,8 +54,8 @@ func topics(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-// partitions finds topics whose partition count changed.
-func (h *history) partitions() []*finding {
+// detectPartitionChanges finds topics whose partition count changed.
+func detectPartitionChanges(h *history) []*finding {
 	v := find(PartitionsChanged, Certain, doExpectPartitions)
 	for topic, sizes := range h.sizes {
 		for i := 1; i < len(sizes); i++ {
@@ -102,7 +102,7 @@ func (h *history) partitions() []*finding {
 				continue // already covered, or inconclusive
 			}
 			v.Sure = Likely
-			if i == 0 && h.mayFollowUnseen(r) {
+			if i == 0 && mayFollowUnseen(h, r) {
 				v.Sure = Possible
 			}
 			v.claim(r)
@@ -122,7 +122,7 @@ func (h *history) partitions() []*finding {
 
 // mayFollowUnseen reports whether the first observed rebalance may be the
 // second phase of a cooperative one.
-func (h *history) mayFollowUnseen(r *rebalance) bool {
+func mayFollowUnseen(h *history, r *rebalance) bool {
 	since := r.beforeAt
 	if since.IsZero() && len(h.polls) > 0 {
 		since = h.polls[0].At // the first phase may have ended just then
@@ -131,7 +131,7 @@ func (h *history) mayFollowUnseen(r *rebalance) bool {
 }
 
 // wholeTopics returns the partition count of each topic whose assigned
-// partitions are contiguous from 0.
+// detectPartitionChanges are contiguous from 0.
 func wholeTopics(g watch.Group) map[string]int32 {
 	seen := map[string]map[int32]bool{}
 	for _, m := range g.Members {

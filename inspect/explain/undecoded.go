@@ -8,9 +8,9 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// undecoded finds members with undecodable metadata: current members if present
+// detectUndecoded finds members with undecodable metadata: current members if present
 // is true, and otherwise former ones. It returns nil if there are none.
-func (h *history) undecoded(present bool) *finding {
+func detectUndecoded(h *history, present bool) *finding {
 	bad := map[string]watch.MemberRef{}
 	v := find(UnreadableMetadata, Certain, h.advise(doRepair))
 	there := h.present()
@@ -59,8 +59,8 @@ func (h *history) undecoded(present bool) *finding {
 
 // present returns the member IDs in the last observation of the group, or nil
 // if there is none.
-func (h *history) present() map[string]bool {
-	for _, o := range slices.Backward(h.all) {
+func (obs *observations) present() map[string]bool {
+	for _, o := range slices.Backward(obs.all) {
 		members := []watch.Member(nil)
 		switch {
 		case o.Look != nil:

@@ -9,13 +9,13 @@ import (
 
 // unowned finds the periods in which partitions were unassigned, had a dead
 // owner, or were revoked for an eager rebalance.
-func (h *history) unowned(t *Timeline, states []state, memberships []*membership) []Unowned {
+func (b timelineBuilder) unowned(t *Timeline, states []state, memberships []*membership) []Unowned {
 	counts := countOwned(states)
 	cuts := []time.Time{t.From, t.To}
 	for _, s := range states {
 		cuts = append(cuts, s.at)
 	}
-	pauses := h.eagerPauses(t.To)
+	pauses := b.eagerPauses(t.To)
 	for _, s := range pauses {
 		cuts = append(cuts, s.From, s.To)
 	}
@@ -57,10 +57,10 @@ func (h *history) unowned(t *Timeline, states []state, memberships []*membership
 }
 
 // eagerPauses returns the periods in which an eager group was rebalancing.
-func (h *history) eagerPauses(end time.Time) []Span {
+func (b timelineBuilder) eagerPauses(end time.Time) []Span {
 	var all []Span
 	isEagerGroup := func(g *watch.Group) bool { return g != nil && g.Assignor != nil && isEager(*g.Assignor) }
-	for _, r := range h.rebalances {
+	for _, r := range b.rebalances {
 		from := r.waitedOr(r.at)
 		if planned := r.at.Add(-r.assignTime); planned.Before(from) {
 			from = planned
@@ -69,8 +69,8 @@ func (h *history) eagerPauses(end time.Time) []Span {
 			all = append(all, Span{from, r.at})
 		}
 	}
-	if n := len(h.waits); n > 0 && !h.waits[n-1].over && isEagerGroup(h.waits[n-1].before) {
-		all = append(all, Span{h.waits[n-1].from, end})
+	if n := len(b.waits); n > 0 && !b.waits[n-1].over && isEagerGroup(b.waits[n-1].before) {
+		all = append(all, Span{b.waits[n-1].from, end})
 	}
 	return all
 }

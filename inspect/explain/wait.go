@@ -35,27 +35,27 @@ type stateAt struct {
 // first and the last become observations.
 const pollInterval = 500 * time.Millisecond
 
-// findWaits sets h.waits.
-func (h *history) findWaits() {
+// findWaits sets obs.waits.
+func (obs *observations) findWaits() {
 	var open *wait
 	var settled, last *watch.Group
 	var generation time.Time // time of a record that ended a wait, until the next poll
 	end := func(by *watch.Group) {
 		if open != nil {
 			open.over, open.after = true, by
-			h.waits = append(h.waits, *open)
+			obs.waits = append(obs.waits, *open)
 			open = nil
 		}
 		settled = by
 	}
-	for _, o := range h.all {
+	for _, o := range obs.all {
 		if o.Record != nil && !o.Record.Tombstone {
 			// A classic group can become stable and rebalance again between two
 			// polls, so a record ends the wait. With KIP-848, a record starts a
 			// reconciliation instead.
 			if open != nil && last.Type == "classic" {
 				open.add(o.At, open.states[len(open.states)-1].state)
-				now := groupOf(h.group, o.Record)
+				now := groupOf(obs.group, o.Record)
 				end(&now)
 				generation = o.At
 			}
@@ -93,7 +93,7 @@ func (h *history) findWaits() {
 		}
 	}
 	if open != nil {
-		h.waits = append(h.waits, *open)
+		obs.waits = append(obs.waits, *open)
 	}
 }
 
@@ -158,7 +158,7 @@ func (w wait) failedSyncs() int {
 
 // awaited returns how long the group waited for a member before it continued without it. It
 // returns 0 if the member went away while the group was still waiting for others.
-func (h *history) awaited(d *departure) time.Duration {
+func (obs *observations) awaited(d *departure) time.Duration {
 	r := d.rebalance
 	if r.waitSource == SourceMember {
 		if r.waitedForAbsent { // the wait continued after all others had joined
@@ -166,7 +166,7 @@ func (h *history) awaited(d *departure) time.Duration {
 		}
 		return 0
 	}
-	w := h.waitOf(r)
+	w := obs.waitOf(r)
 	if w == nil {
 		return 0
 	}
@@ -178,7 +178,7 @@ func (h *history) awaited(d *departure) time.Duration {
 		return r.waited
 	case r.source == SourcePoll:
 		// Another rebalance often follows an eviction at once, and polls see both as one.
-		if waited := w.preparingUntil(seen); r.waited-waited < h.limits.Slow {
+		if waited := w.preparingUntil(seen); r.waited-waited < obs.limits.Slow {
 			return waited
 		}
 	}
@@ -187,15 +187,15 @@ func (h *history) awaited(d *departure) time.Duration {
 
 // addRebalanceInProgress adds the rebalance that was in progress at the first poll and is complete at
 // end, if the group waited long and then lost a member. Nothing else can be said about such a rebalance.
-func (h *history) addRebalanceInProgress(end Observation) {
-	if len(h.waits) == 0 {
+func (b rebalanceBuilder) addRebalanceInProgress(end Observation) {
+	if len(b.waits) == 0 {
 		return
 	}
-	w := h.waits[0]
-	if _, left := compare(*w.first, *end.Look); w.after != end.Look || len(left) == 0 || w.longestQuiet < h.limits.Slow {
+	w := b.waits[0]
+	if _, left := compare(*w.first, *end.Look); w.after != end.Look || len(left) == 0 || w.longestQuiet < b.limits.Slow {
 		return
 	}
-	h.rebalances = append(h.rebalances, &rebalance{
+	b.rebalances = append(b.rebalances, &rebalance{
 		at: end.At, source: SourcePoll, before: *w.first, after: *end.Look, waited: w.preparing(), waitedSince: w.from, waitSource: SourcePoll,
 	})
 }

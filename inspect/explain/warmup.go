@@ -46,9 +46,9 @@ func countWarming(m watch.Member) (n int) {
 }
 
 // timeWarmUps sets rebalance.warmed.
-func (h *history) timeWarmUps() {
-	for i := 1; i < len(h.rebalances); i++ {
-		r, previous := h.rebalances[i], h.rebalances[i-1]
+func (b rebalanceBuilder) timeWarmUps() {
+	for i := 1; i < len(b.rebalances); i++ {
+		r, previous := b.rebalances[i], b.rebalances[i-1]
 		r.warmed = previous.warmed
 		if slices.ContainsFunc(r.before.Members, func(m watch.Member) bool { return len(m.WarmUps) > 0 }) {
 			r.warmed += r.at.Sub(previous.at)

@@ -1,0 +1,105 @@
+package explain
+
+import (
+	"slices"
+	"time"
+)
+
+// observations is an immutable index of a group's observations. Every list is
+// in time order.
+type observations struct {
+	group    string
+	limits   Limits
+	all      []Observation
+	polls    []Observation // observations with Look
+	waits    []wait
+	commits  map[partition][]Observation
+	backlogs []Observation
+	events   []Observation
+	eventsBy map[string][]Observation // events, by member ID
+	// eventsByInstance holds events that static members logged before they had an
+	// ID.
+	eventsByInstance map[string][]Observation
+	// assignorSwitches holds each member's switches to and from server-side
+	// assignment.
+	assignorSwitches map[string][]Observation
+	assignorRuns     []assignorRun // slow runs only
+	sizes            map[string][]Observation
+	timeouts         map[string]timeouts // by member
+	software         software
+	isLogged         bool // __consumer_offsets has generations of the group
+	isRead           bool // __consumer_offsets has any record of the group
+}
+
+type partition struct {
+	topic     string
+	partition int32
+}
+
+// timeouts are the values that a member sent when it joined.
+type timeouts struct{ session, rebalance time.Duration }
+
+func newObservations(group string, all []Observation, limits Limits) *observations {
+	obs := &observations{
+		group: group, limits: limits.withDefaults(),
+		commits: map[partition][]Observation{}, sizes: map[string][]Observation{}, timeouts: map[string]timeouts{},
+		eventsBy: map[string][]Observation{}, eventsByInstance: map[string][]Observation{}, assignorSwitches: map[string][]Observation{},
+	}
+	obs.all = slices.Clone(all)
+	slices.SortStableFunc(obs.all, func(a, b Observation) int { return a.At.Compare(b.At) })
+	// Prefer commits from the log: a poll shows only when a commit was noticed.
+	logged := slices.ContainsFunc(obs.all, func(o Observation) bool { return o.Commit != nil && o.Source == SourceLog })
+	for _, o := range obs.all {
+		obs.isRead = obs.isRead || o.Source == SourceLog
+		switch {
+		case o.Look != nil:
+			obs.polls = append(obs.polls, o)
+		case o.Commit != nil && (o.Source == SourceLog || !logged):
+			key := partition{o.Commit.Topic, o.Commit.Partition}
+			obs.commits[key] = append(obs.commits[key], o)
+		case o.Backlog != nil:
+			obs.backlogs = append(obs.backlogs, o)
+		case o.Topic != nil:
+			obs.sizes[o.Topic.Topic] = append(obs.sizes[o.Topic.Topic], o)
+		case o.Said != nil:
+			obs.events = append(obs.events, o)
+			if s := o.Said; s.Member != "" {
+				obs.eventsBy[s.Member] = append(obs.eventsBy[s.Member], o)
+				if s.Kind == "leaderless" || s.Kind == "led" {
+					obs.assignorSwitches[s.Member] = append(obs.assignorSwitches[s.Member], o)
+				}
+				if s.RebalanceTimeout > 0 {
+					obs.timeouts[s.Member] = timeouts{s.SessionTimeout.Duration(), s.RebalanceTimeout.Duration()}
+				}
+			} else if s.Instance != "" {
+				obs.eventsByInstance[s.Instance] = append(obs.eventsByInstance[s.Instance], o)
+			}
+		case o.Record != nil:
+			obs.isLogged = true
+			for _, m := range o.Record.Members {
+				obs.timeouts[m.ID] = timeouts{m.SessionTimeout.Duration(), m.RebalanceTimeout.Duration()}
+			}
+		}
+	}
+	obs.findSoftware()
+	obs.assignorRuns = obs.slowAssignorRuns()
+	obs.findWaits()
+	return obs
+}
+
+// history is the input of every detector: the observations, and the rebalances
+// and departures that they show.
+type history struct {
+	*observations
+	rebalances []*rebalance
+	gone       []*departure
+	founders   map[identity][]time.Time // when each client was an initial member of a new or recreated group
+	isReported bool                     // member logs have generations or epochs
+}
+
+func newHistory(group string, all []Observation, limits Limits) *history {
+	h := &history{observations: newObservations(group, all, limits), founders: map[identity][]time.Time{}}
+	rebalanceBuilder{h}.build()
+	h.gone = departureClassifier{h}.departures()
+	return h
+}
