@@ -69,6 +69,9 @@ func (in *Inspector) addAges(ctx context.Context, groups map[string]*Group, topi
 			if !record.None {
 				row.Next = wire.Known(record.Offset)
 			}
+			if row.due = record.Due; record.Written.UnixMilli() >= 0 {
+				row.written = record.Written
+			}
 			if !dated {
 				continue
 			}

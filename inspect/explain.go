@@ -10,7 +10,6 @@ import (
 
 	"github.com/groupkit/groupkit/inspect/explain"
 	"github.com/groupkit/groupkit/inspect/internal/poll"
-	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/inspect/watch"
 )
@@ -60,11 +59,17 @@ const (
 // also polls the coordinator twice a second, for the duration [Explaining.For]. Polling shows how
 // long the coordinator waits for members, and reveals rebalances that never complete and so never
 // reach the log. If access to the log is denied, Explain warns and relies on polling alone; poll
-// for a minute or more in that case. Log timestamps come from the coordinator's clock, and are
-// compared with the local clock with a tolerance of about two seconds.
+// for a minute or more in that case.
 //
-// After polling, it reads the group's lag once, as [Inspector.DescribeGroups] does with
-// [GroupDetails.Age]. This finds stalled partitions, which have waiting records but no new commits.
+// While polling, it samples the group's offsets, once a second or at most 30 times. Afterwards it
+// reads the lag as [Inspector.DescribeGroups] does with [GroupDetails.Age]. This finds stalled
+// partitions, growing lag and overloaded members. If Explaining.For is at least 5 seconds, and the
+// group is then rebalancing or has not committed a partition with lag, polling lasts about 7 seconds
+// or more, which exceeds the default commit interval of most clients.
+//
+// A stall is [explain.Likely] only if offsets or a member's log confirm it, because a record's
+// timestamp may not be its arrival time. If the local clock, the coordinator's clock and the
+// timestamps of new records visibly disagree, Explain corrects for that and warns with [CodeClockSkew].
 //
 // From __consumer_offsets, Explain reads at most the latest 50,000 rebalance entries and 50,000
 // commits, within [LogBudget]. Polling stops once it has recorded 200,000 events. If a limit is
@@ -75,7 +80,7 @@ const (
 //
 // If the group does not exist, Errors has [CodeGroupNotFound] and the diagnosis says so. Explain
 // requires DESCRIBE on the group and its topics, and for the log DESCRIBE and READ on
-// __consumer_offsets. It takes [Explaining.For] plus the time to read the log, and sends about five
+// __consumer_offsets. It takes [Explaining.For] plus the time to read the log, and sends about ten
 // requests per second.
 func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) (Answer[explain.Diagnosis], error) {
 	answer := newAnswer[explain.Diagnosis]()
@@ -104,8 +109,8 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 	}
 	answer.ClusterID = clusterID
 	recorder := &poll.Recorder{Source: in.source(), Group: group}
-	recorder.Run(recording, how.For)
-	observed, interrupted := recorder.Seen, false
+	samples := in.record(recording, recorder, how)
+	interrupted := false
 	if recorder.Problem != nil {
 		answer.missing(*recorder.Problem)
 	}
@@ -114,16 +119,20 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 	seen := append([]explain.Span{}, recorder.Covered...) // never nil, which would mean full coverage
 	var lagging *Group
 	var lagUnknown string
+	var clocks clocks
 	if !how.NoLag && recorder.Last != nil && ctx.Err() == nil {
 		lagging, lagUnknown = in.lagOf(ctx, group) // before the log, which then has every commit up to the lag
 	}
-	commits := &commitHistory{from: began, changed: map[rpc.PartitionID]timedOffset{}}
+	if lagging != nil {
+		samples.add(lagging)
+		clocks.producers = in.producerClocks(ctx, samples)
+	}
+	commits := newCommitHistory()
+	var observed []explain.Observation
+	var loggedFrom time.Time
 	if !how.NoLog && (!topic.Absent || recorder.Last != nil) { // some services hide the topic
-		logged, from, problems := in.logged(ctx, group, began.Add(-how.Since), recorder.Last, commits)
-		if !from.IsZero() {
-			seen = append(seen, explain.Span{From: from, To: period.To})
-		}
-		observed = append(observed, logged...)
+		var problems []Problem
+		observed, loggedFrom, problems = in.logged(ctx, group, period.From, recorder.Last, commits)
 		if interrupted = errors.Is(ctx.Err(), context.Canceled); interrupted {
 			answer.missing(Problem{
 				Code: CodeRequestFailed, Target: group, Cause: ctx.Err(),
@@ -133,16 +142,40 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 			answer.warn(problems...)
 		}
 	}
+	clocks.compareWithLog(recorder.Seen, observed, commits.written, time.Now())
+	answer.warn(clocks.warnings(group)...)
+	// From here on, all times are by the coordinator's clock.
+	skew := clocks.coordinator
+	began, period.To = began.Add(skew), period.To.Add(skew)
+	for i := range recorder.Seen {
+		recorder.Seen[i].At = recorder.Seen[i].At.Add(skew)
+	}
+	for i := range samples {
+		samples[i].at = samples[i].at.Add(skew)
+	}
+	for i, span := range seen {
+		seen[i] = explain.Span{From: span.From.Add(skew), To: span.To.Add(skew)}
+	}
+	if period.From.After(began) { // the local clock is ahead by more than Since
+		period.From = began
+	} else if !loggedFrom.IsZero() {
+		seen = append(seen, explain.Span{From: loggedFrom, To: period.To})
+	}
+	observed = slices.Concat(recorder.Seen, observed)
 	var unclear []string
 	if lagging != nil {
+		commits.from = cmp.Or(commits.from, began)
 		for _, o := range recorder.Seen {
 			if c := o.Commit; c != nil {
 				commits.addPolled(o.At, c)
 			}
 		}
 		var backlogs []explain.Observation
-		backlogs, unclear = in.backlogs(ctx, lagging, period.To, observed, commits, cmp.Or(max(how.Limits.StallAfter, 0), watch.DefaultStallAfter))
-		observed = append(observed, backlogs...)
+		backlogs, unclear = in.backlogs(ctx, lagging, observed, backlogTimer{
+			now: period.To, commits: commits, samples: samples, clocks: clocks,
+			stallAfter: cmp.Or(max(how.Limits.StallAfter, 0), watch.DefaultStallAfter),
+		})
+		observed = slices.Concat(observed, backlogs, samples.totals(lagging), loadsOf(lagging, period.To))
 	}
 	if how.Said != nil {
 		since := began.Add(-how.Since)
@@ -171,6 +204,8 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 	}
 	if interrupted {
 		answer.Data.Unknown = append(answer.Data.Unknown, "the history in __consumer_offsets: reading was interrupted")
+	}
+	if interrupted || lagUnknown != "" {
 		for i := range answer.Data.Verdicts {
 			if v := &answer.Data.Verdicts[i]; v.Cause == explain.Fine {
 				v.Sure = explain.Possible

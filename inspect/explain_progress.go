@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -23,6 +24,18 @@ type commitHistory struct {
 	// from is the start of the period in which every change is known.
 	from    time.Time
 	changed map[rpc.PartitionID]timedOffset
+	// written has the log's time of each change outside a transaction, which polls see at once.
+	written map[explain.Commit]time.Time
+	// last is the time of a partition's last commit in the log, and interval the time since the one before.
+	last     map[rpc.PartitionID]time.Time
+	interval map[rpc.PartitionID]time.Duration
+}
+
+func newCommitHistory() *commitHistory {
+	return &commitHistory{
+		changed: map[rpc.PartitionID]timedOffset{}, written: map[explain.Commit]time.Time{},
+		last: map[rpc.PartitionID]time.Time{}, interval: map[rpc.PartitionID]time.Duration{},
+	}
 }
 
 // timedOffset is an offset, and when it was committed or written.
@@ -41,7 +54,14 @@ func (h *commitHistory) addLogged(entries []LogEntry) {
 		p := rpc.PartitionID{Topic: c.Topic, Partition: c.Partition}
 		if was, known := h.changed[p]; !known || was.offset != *c.Offset {
 			h.changed[p] = timedOffset{*c.Offset, e.Timestamp}
+			if e.Transaction == nil {
+				h.written[explain.Commit{Topic: c.Topic, Partition: c.Partition, Offset: *c.Offset}] = e.Timestamp
+			}
 		}
+		if last, known := h.last[p]; known {
+			h.interval[p] = e.Timestamp.Sub(last)
+		}
+		h.last[p] = e.Timestamp
 	}
 }
 
@@ -67,13 +87,22 @@ func (in *Inspector) lagOf(ctx context.Context, group string) (*Group, string) {
 	return &answer.Data[0], why
 }
 
-// backlogs returns an observation for each partition in which records were waiting at now, and
-// the assigned partitions for which that cannot be determined.
-func (in *Inspector) backlogs(ctx context.Context, group *Group, now time.Time, observed []explain.Observation, commits *commitHistory, stallAfter time.Duration) (found []explain.Observation, unclear []string) {
+// backlogTimer determines how long records have waited. All its times are by the coordinator's clock.
+type backlogTimer struct {
+	now        time.Time
+	commits    *commitHistory
+	samples    lagSamples
+	clocks     clocks
+	stallAfter time.Duration
+}
+
+// backlogs returns an observation for each partition in which records are waiting, and the assigned
+// partitions for which that cannot be determined.
+func (in *Inspector) backlogs(ctx context.Context, group *Group, observed []explain.Observation, timer backlogTimer) (found []explain.Observation, unclear []string) {
 	if wire.OrEmpty(group.Type) == wire.TypeShare {
 		return nil, nil // it has neither owners nor commits
 	}
-	owners := ownershipIn(observed)
+	owners, idle, now := ownershipIn(observed), timer.samples.idle(), timer.now
 	assigned := map[rpc.PartitionID]time.Time{}
 	for _, row := range group.Lag.Partitions {
 		if row.Uncommitted && row.Member != nil && row.Start != nil && row.End != nil && *row.Start < *row.End {
@@ -95,49 +124,83 @@ func (in *Inspector) backlogs(ctx context.Context, group *Group, now time.Time, 
 			if position.Blocked() {
 				b.Transaction = &watch.Transaction{Offset: position.Stable}
 			}
-			since, b.Lag = first.at, max(*row.End-first.offset, 1)
+			b.Lag = max(*row.End-first.offset, 1)
+			since = cmp.Or(timer.arrival(row.id(), first.offset, first.at), assigned[row.id()])
+			b.Unconfirmed = !timer.confirms(row.id(), first.offset, b.Lag)
 		case !assigned[row.id()].IsZero():
 			unclear = append(unclear, fmt.Sprintf("%s-%d", row.Topic, row.Partition))
 			continue
-		case row.Lag == nil, row.Age != nil && *row.Age == 0, row.Age == nil && !row.position(progress.Unread).HasBacklog():
+		case row.Lag == nil, row.DueIn != nil, row.Age != nil && *row.Age == 0 && row.Next == nil, row.Age == nil && !row.position(progress.Unread).HasBacklog():
 			continue
 		default:
-			since, b.Unconfirmed = commits.waitingSince(row, now, stallAfter)
+			since, b.Unconfirmed = timer.waitingSince(row)
 			b.Lag = *row.Lag
+			_, changed := timer.commits.changed[row.id()]
+			isFuture := row.Age == nil && row.Next != nil // its timestamp was read, but is unusable
+			b.Undated = idle[row.id()] && now.Sub(since) < timer.stallAfter && (timer.clocks.atLeast || isFuture && !changed)
 		}
 		clock := owners.clock(row.id(), since, now)
-		b.Waited, b.Stalled = max(now.Sub(since), 0), clock.Stalled(time.Time{}, stallAfter)
+		b.Waited, b.Stalled = max(now.Sub(since), 0), clock.Stalled(time.Time{}, timer.stallAfter)
 		if i := slices.IndexFunc(group.Members, func(m Member) bool { return m.ID == wire.OrEmpty(row.Member) }); i >= 0 {
-			m := &group.Members[i]
-			b.Owner = &watch.MemberRef{ID: m.ID, Instance: m.Instance, ClientID: m.ClientID, Host: m.Host}
+			b.Owner = refOf(&group.Members[i])
 		}
 		found = append(found, explain.Observation{At: now, Source: explain.SourcePoll, Backlog: b})
 	}
 	return found, unclear
 }
 
+func refOf(m *Member) *watch.MemberRef {
+	return &watch.MemberRef{ID: m.ID, Instance: m.Instance, ClientID: m.ClientID, Host: m.Host}
+}
+
 // waitingSince returns since when a partition's backlog has waited without progress, and whether
 // the wait may have been shorter.
-func (h *commitHistory) waitingSince(row PartitionLag, now time.Time, stallAfter time.Duration) (since time.Time, unconfirmed bool) {
-	change, changed := h.changed[row.id()]
-	switch {
-	case changed && change.offset != *row.Committed:
-		return now, false // it has committed since the lag was read
-	case row.Age == nil && changed:
-		return change.at, true
-	case row.Age == nil:
-		return h.from, true
+func (t backlogTimer) waitingSince(row PartitionLag) (since time.Time, unconfirmed bool) {
+	p, offset := row.id(), *cmp.Or(row.Next, row.Committed)
+	change, changed := t.commits.changed[p]
+	if changed && change.offset != *row.Committed {
+		return t.now, false // it has committed since the lag was read
 	}
-	since = now.Add(-row.Age.Duration())
-	switch {
+	if since = t.arrival(p, offset, row.written); row.due.After(since) {
+		since = row.due
+	}
+	unconfirmed = !t.confirms(p, offset, *row.Lag)
+	switch from := t.commits.from; {
 	case changed && change.at.After(since):
-		return change.at, false
-	case changed || !since.Before(h.from):
-		return since, false
-	case now.Sub(h.from) >= stallAfter:
-		return h.from, false
+		return change.at, unconfirmed
+	case changed || !since.Before(from):
+		return since, unconfirmed
+	case since.IsZero() || t.now.Sub(from) >= t.stallAfter:
+		return from, unconfirmed
 	}
 	return since, true
+}
+
+// arrival estimates when the record at an offset arrived, or returns zero if that is unknown. Its
+// timestamp, which may be zero, counts only if the samples do not contradict it.
+func (t backlogTimer) arrival(p rpc.PartitionID, offset int64, timestamp time.Time) time.Time {
+	if ahead, measured := t.clocks.producers[p]; measured && !timestamp.IsZero() {
+		timestamp = timestamp.Add(t.clocks.coordinator - ahead)
+	}
+	after, by := t.samples.arrival(p, offset)
+	switch by = cmp.Or(by, t.now); {
+	case !timestamp.Before(after) && !timestamp.After(by.Add(clockTolerance)):
+		return timestamp
+	case !after.IsZero():
+		return by
+	}
+	return time.Time{}
+}
+
+// confirms reports whether offsets alone show that the record at an offset is overdue: it was seen
+// waiting for stallAfter, or for longer than the partition's commit interval, or the lag is too large
+// to have arrived recently.
+func (t backlogTimer) confirms(p rpc.PartitionID, offset, lag int64) bool {
+	_, by := t.samples.arrival(p, offset)
+	watched, interval, rate := t.now.Sub(cmp.Or(by, t.now)), t.commits.interval[p], t.samples.rate(p)
+	return watched >= t.stallAfter ||
+		interval > 0 && watched > interval+time.Second ||
+		rate > 0 && watched > 0 && float64(lag) >= rate*t.stallAfter.Seconds()/2
 }
 
 // firstArrivals returns the first record that each partition received after the given time.

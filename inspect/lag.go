@@ -128,6 +128,9 @@ type PartitionLag struct {
 	// with the last commit. It is nil if that commit has no valid report, if Unsubscribed is true,
 	// or if the group no longer uses AutoBalance.
 	Load *PartitionLoad `json:"load,omitempty"`
+
+	// written and due are the times from which Age was computed, or zero. Explain checks them itself.
+	written, due time.Time
 }
 
 // measure sets a row's offsets and lag. committed is nil if the group has no offset there.

@@ -41,6 +41,7 @@ const (
 	CodeCommittedBeforeStart  = problem.CommittedBeforeStart
 	CodeCommittedBeyondEnd    = problem.CommittedBeyondEnd
 	CodeTopicUnsubscribed     = problem.TopicUnsubscribed
+	CodeClockSkew             = problem.ClockSkew
 	CodeTimestampUnusable     = problem.TimestampUnusable
 	CodeMemberUnreadable      = problem.MemberUnreadable
 	CodeElectionUnclear       = problem.ElectionUnclear

@@ -51,7 +51,7 @@ var alertCases = []alertCase{
 		return func(v explain.Verdict) {
 			s.contains(v.Says, "crash loop")
 			stop()
-			s.runPrinted(v.Do)
+			s.run("group", "reset", s.group, "--topic", s.topic+":0", "--to", "1", "--execute")
 			s.consume()
 		}
 	}},

@@ -187,9 +187,18 @@ var (
 	doReadThose = "Check those members' logs at these times."
 )
 
-// Advice for stalled partitions and offset resets.
+var doFindHoldUp = advice{
+	consumers: "Find the member that holds up the rebalance: observe the group for longer (--for 2m), and pass its members' logs (--events). Restart that member, or wait until the rebalance timeout evicts it. Skipping records does not help.",
+	streams:   "Find the instance that holds up the rebalance: observe the group for longer (--for 2m), and check the instances' logs. Restart that instance, or wait until max.poll.interval.ms evicts it.",
+}
+
+// Advice for a lack of progress, and for offset resets.
 const (
-	doFindHang = "Check the owner's log: its handler hangs, or keeps failing on one record. If it hangs, restart that member."
+	doFindStall = "Check the owner's log, or pass it with --events. The member may be failing, hanging, loading state, paused by the application, or committing rarely."
+
+	doFindShared = "Look for a cause that the partitions share, such as a database or service that is down, in the members' logs (--events). Skipping records does not help."
+
+	doFixReported = "Fix the problem that the member reports."
 
 	doFindCrashOnRecord = "Check the members' logs from just before they go away. If that began with a deployment, roll it back. Otherwise one record may be crashing them."
 
@@ -197,7 +206,17 @@ const (
 
 	doConfirmStall = "If the members have just started or commit rarely, observe the group for longer (--for 2m)."
 
-	doFindProducer = "Restart the transactional producer of that topic, or wait for its transaction.timeout.ms. To see its name, grant READ on the topic and DESCRIBE on transactional ids. If it has none even then, the transaction is hanging and must be aborted (kafka-transactions.sh abort)."
+	doFindProducer = "Restart the transactional producer of that topic, or wait for its transaction.timeout.ms. To see its name, grant READ on the topic and DESCRIBE on transactional ids. If it has none even then, the transaction may be hanging: confirm that with kafka-transactions.sh find-hanging before you abort it, which discards its records."
+
+	doAddCapacity = "Add members, raise member.Config.Concurrency, or speed up the handler. AutoBalance can move partitions only to members with spare capacity. To preview more members, run groupctl plan with --add-members."
+
+	doSplitPartition = "Speed up the handler, handle that partition's keys concurrently (member.ByKey, member.Config.Concurrency), or spread its keys over more partitions. Adding members does not help, because one partition needs more than one member can handle."
+
+	doCatchUp = "Find the lagging partitions (groupctl group describe --partitions). If most of them lag, add members or speed up the handler. If only one does, look for slow records or a hot key."
+
+	doConfirmGrowth = "Observe the group for longer (--for 2m): lag also grows between commits, in a burst and during a rebalance."
+
+	doFixWarmUp = "Fix or stop that member, and pause the deployment. Its log (--events) shows why its open function fails or does not return. The current owners keep consuming in the meantime, but the partitions may move to that member when they stop."
 
 	doNothingForReset = "Nothing, if the reset was intended (groupctl group reset --live)."
 )

@@ -24,7 +24,10 @@
 // restarted, or if member.Config.AutoBalance moved partitions.
 //
 // A group is never reported as [Fine] if one of its partitions is stalled, which means that records
-// are waiting but the committed offset does not advance. The verdict is then [Stalled] or
-// [OpenTransaction]. That verdict comes before any that may describe normal operation, such as
-// [RollingRestart].
+// are waiting but the committed offset does not advance. The verdict is then [Stalled],
+// [StuckRebalance] or [OpenTransaction]. These verdicts, [Overloaded], [FallingBehind] and
+// [StuckWarmUp] come before any that may describe normal operation, such as [RollingRestart].
+//
+// The advice mentions skipping a record only if a member logged a failure on that single record, and
+// no other partition fails. The suggested command is always a dry run.
 package explain

@@ -24,7 +24,8 @@ const (
 // Heard is the result of [ReadMemberEvents]: the events that one group's members logged, and counts of the
 // lines that were ignored.
 type Heard struct {
-	// Said has the members' events, in the order of the file.
+	// Said has the members' events, in the order of the file. A member's failure in a partition
+	// replaces its previous failure there.
 	Said []Observation
 	// Lines is the number of lines read. Skipped counts the lines that are not a JSON object, have
 	// no time, or exceed 1 MiB. Early counts the lines about the group that are older than the
@@ -81,7 +82,7 @@ func (h Heard) Without(group string) string {
 // You can pass a service's entire log. ReadMemberEvents counts every line in Heard.Lines, and ignores lines
 // that:
 //
-//   - are not about membership;
+//   - are about neither membership nor a partition's progress;
 //   - name another group in "group" (counted in Heard.Others);
 //   - predate the since parameter (counted in Heard.Early);
 //   - are not a JSON object, have no time, or exceed 1 MiB (counted in Heard.Skipped).
@@ -90,6 +91,11 @@ func (h Heard) Without(group string) string {
 // events read so far.
 func ReadMemberEvents(r io.Reader, group string, since time.Time) (heard Heard, err error) {
 	lines := bufio.NewReaderSize(r, maxLineBytes)
+	type failing struct {
+		member string
+		partition
+	}
+	failures := map[failing]int{} // index in heard.Said: a failing handler logs every attempt
 	for {
 		raw, err := readLine(lines)
 		if err == io.EOF {
@@ -119,18 +125,28 @@ func ReadMemberEvents(r io.Reader, group string, since time.Time) (heard Heard, 
 			said.Kind = kindIn(line.Msg)
 		}
 		said.nameByID()
-		if named := said.Member != "" || said.ClientID != "" || said.Instance != ""; !named && !hasMembershipError(said.Error) || !membershipKinds[said.Kind] && !hasMembershipError(said.Error) {
-			continue // not a membership event, or it names no member
+		if named := said.Member != "" || said.ClientID != "" || said.Instance != ""; !named && !hasMembershipError(said.Error) || !membershipKinds[said.Kind] && !said.isAboutPartition() && !hasMembershipError(said.Error) {
+			continue // not an event that the analysis uses, or it names no member
 		}
+		o := Observation{At: time.Time(line.Time), Source: SourceMember, Said: &said}
+		key := failing{said.Member, partition{said.Topic, said.Partition}}
+		previous, again := failures[key]
 		switch {
 		case line.Group != "" && line.Group != group:
 			heard.other(line.Group)
 		case time.Time(line.Time).Before(since):
 			heard.Early++
+		case again && said.Kind == "handler-failed":
+			if !o.At.Before(heard.Said[previous].At) {
+				heard.Said[previous] = o
+			}
 		case len(heard.Said) == maxEvents:
 			return heard, fmt.Errorf("the log has more than %d member events; select a shorter period", maxEvents)
 		default:
-			heard.Said = append(heard.Said, Observation{At: time.Time(line.Time), Source: SourceMember, Said: &said})
+			if said.Kind == "handler-failed" {
+				failures[key] = len(heard.Said)
+			}
+			heard.Said = append(heard.Said, o)
 		}
 	}
 }

@@ -15,7 +15,9 @@ type observations struct {
 	waits    []wait
 	commits  map[partition][]Observation
 	backlogs []Observation
-	events   []Observation
+	lags     []Observation
+	loads    []Observation
+	events   []Observation            // about membership
 	eventsBy map[string][]Observation // events, by member ID
 	// eventsByInstance holds events that static members logged before they had an
 	// ID.
@@ -23,6 +25,7 @@ type observations struct {
 	// assignorSwitches holds each member's switches to and from server-side
 	// assignment.
 	assignorSwitches map[string][]Observation
+	partitionEvents  map[partition][]Observation
 	assignorRuns     []assignorRun // slow runs only
 	sizes            map[string][]Observation
 	timeouts         map[string]timeouts // by member
@@ -44,6 +47,7 @@ func newObservations(group string, all []Observation, limits Limits) *observatio
 		group: group, limits: limits.withDefaults(),
 		commits: map[partition][]Observation{}, sizes: map[string][]Observation{}, timeouts: map[string]timeouts{},
 		eventsBy: map[string][]Observation{}, eventsByInstance: map[string][]Observation{}, assignorSwitches: map[string][]Observation{},
+		partitionEvents: map[partition][]Observation{},
 	}
 	obs.all = slices.Clone(all)
 	slices.SortStableFunc(obs.all, func(a, b Observation) int { return a.At.Compare(b.At) })
@@ -61,6 +65,13 @@ func newObservations(group string, all []Observation, limits Limits) *observatio
 			obs.backlogs = append(obs.backlogs, o)
 		case o.Topic != nil:
 			obs.sizes[o.Topic.Topic] = append(obs.sizes[o.Topic.Topic], o)
+		case o.Lag != nil:
+			obs.lags = append(obs.lags, o)
+		case o.Load != nil:
+			obs.loads = append(obs.loads, o)
+		case o.Said != nil && o.Said.isAboutPartition():
+			key := partition{o.Said.Topic, o.Said.Partition}
+			obs.partitionEvents[key] = append(obs.partitionEvents[key], o)
 		case o.Said != nil:
 			obs.events = append(obs.events, o)
 			if s := o.Said; s.Member != "" {

@@ -21,7 +21,8 @@ type MemberEvent struct {
 	Host     string `json:"host,omitempty"`
 	// Kind is a member.EventKind value. The analysis uses "joining", "syncing", "elected",
 	// "planned", "assigned", "isolated", "fenced", "acknowledged", "lost", "leaderless", "led",
-	// "closed" and "left".
+	// "closed" and "left". For a partition, it uses "handler-failed", "partition-stopped", "blocked",
+	// "stalled" and "recovered".
 	Kind string `json:"kind"`
 	// Subject is the ID of another member that the event is about, such as the member with
 	// unreadable metadata in an "isolated" event.
@@ -43,6 +44,17 @@ type MemberEvent struct {
 	RebalanceTimeout watch.Millis `json:"rebalanceTimeoutMs,omitempty"`
 	// Causes are the reasons for a rebalance, as the group leader logged them.
 	Causes []MemberEventCause `json:"causes,omitempty"`
+	// Topic and Partition name the partition that the event is about, if Topic is not empty.
+	Topic     string `json:"topic,omitempty"`
+	Partition int32  `json:"partition,omitempty"`
+	// Offset and Records are the first offset and the number of the records on which a handler
+	// failed. Records is 0 if the failure concerns no record.
+	Offset  int64 `json:"offset,omitempty"`
+	Records int   `json:"records,omitempty"`
+	// Attempt is the number of the attempt that failed, or 0 if unknown.
+	Attempt int `json:"attempt,omitempty"`
+	// Reason is the member.Blocker of a "blocked" event.
+	Reason string `json:"reason,omitempty"`
 }
 
 // MemberEventCause is one reason for a rebalance, like member.Cause.
@@ -70,10 +82,19 @@ func isTypeMismatch(err error) bool {
 	return is
 }
 
-// membershipKinds are the event kinds that the analysis uses.
+// membershipKinds are the kinds of membership events that the analysis uses.
 var membershipKinds = map[string]bool{
 	"joining": true, "syncing": true, "elected": true, "planned": true, "assigned": true, "isolated": true,
 	"fenced": true, "acknowledged": true, "lost": true, "leaderless": true, "led": true, "closed": true, "left": true,
+}
+
+// isAboutPartition reports whether the event tells why a partition does not advance, or that it does again.
+func (s *MemberEvent) isAboutPartition() bool {
+	switch s.Kind {
+	case "handler-failed", "partition-stopped", "blocked", "stalled", "recovered":
+		return s.Topic != ""
+	}
+	return false
 }
 
 // hasMembershipError reports whether text names a Kafka error about membership.

@@ -40,6 +40,10 @@ type Observation struct {
 	Said *MemberEvent
 	// Backlog describes the records that a poll found waiting in a partition ([SourcePoll]).
 	Backlog *Backlog
+	// Lag is a sample of the group's total lag ([SourcePoll]).
+	Lag *LagSample
+	// Load is a member's measured load ([SourcePoll]).
+	Load *Load
 }
 
 // Commit is a committed offset.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/groupkit/groupkit/inspect/explain/internal/about"
 	"github.com/groupkit/groupkit/inspect/watch"
-	"github.com/groupkit/groupkit/internal/shell"
 )
 
 // Backlog describes the records that are waiting for a group in one partition.
@@ -28,8 +27,11 @@ type Backlog struct {
 	// Waited is how long records have waited without a change of the committed offset.
 	Waited time.Duration
 	// Unconfirmed means that the real wait may be shorter than Backlog.Waited, because the commit
-	// history or the first waiting record's timestamp is unknown.
+	// history is unknown, or no offset confirms the first waiting record's timestamp.
 	Unconfirmed bool
+	// Undated means that the real wait may be much longer than Backlog.Waited, because clocks
+	// disagree by an unknown amount. The records waited throughout the observation.
+	Undated bool
 	// Stalled reports whether records have waited for at least [Limits.StallAfter] without a new
 	// commit. Only time in which the partition had an owner counts.
 	Stalled bool
@@ -47,7 +49,7 @@ func detectStalls(h *history) []*finding {
 	for _, o := range h.backlogs {
 		b := o.Backlog
 		switch {
-		case b.Waited < h.limits.StallAfter:
+		case b.Waited < h.limits.StallAfter && (!b.Undated || h.isEmpty()):
 			continue
 		case isStalled(h, o), !h.isEmpty():
 		case advanced.Before(o.At.Add(h.limits.StallAfter - b.Waited)):
@@ -95,7 +97,9 @@ func stallFinding(h *history, cause Cause, backlogs []Observation) (*finding, *B
 // waitedIn describes how long records have waited in worst, one of n partitions.
 func waitedIn(worst *Backlog, n int) string {
 	text := about.Duration(worst.Waited) + " in " + worst.name()
-	if worst.Unconfirmed {
+	if worst.Undated {
+		text = "an unknown time in " + worst.name()
+	} else if worst.Unconfirmed {
 		text = "up to " + text
 	}
 	if n > 1 {
@@ -115,31 +119,6 @@ func blockedFinding(h *history, backlogs []Observation) *finding {
 	return v
 }
 
-func stalledFinding(h *history, backlogs []Observation) *finding {
-	v, worst := stallFinding(h, Stalled, backlogs)
-	v.Says = fmt.Sprintf("The group is not committing: records have waited for %s.", waitedIn(worst, len(backlogs)))
-	departures := ownersGone(h, worst, backlogs[0].At)
-	switch {
-	case departures >= 2:
-		v.Says += fmt.Sprintf(" Its owner went away %s in that time, as in a crash loop.", times(departures))
-		v.Do = doFindCrashOnRecord
-	case worst.Committed == nil:
-		v.Says += " It has never committed an offset there."
-		v.Do = doFindCommit
-	default:
-		v.Do = doFindHang
-	}
-	if v.Sure == Possible {
-		v.Do = doConfirmStall + " " + v.Do
-	}
-	if v.Sure == Likely && worst.Record != nil && worst.Committed != nil {
-		// The record may come after markers or aborted records, so a relative reset could miss it.
-		v.Do += fmt.Sprintf(" To skip the record at offset %d, run groupctl %s after stopping the members, or with --live if they use groupkit.", *worst.Record,
-			shell.OfGroup("reset", h.group, "--topic", fmt.Sprintf("%s:%d", worst.Topic, worst.Partition), "--to", fmt.Sprint(*worst.Record+1), "--execute"))
-	}
-	return v
-}
-
 // isStalled reports whether a backlog has waited under an owner for long enough, or has outlasted
 // several owners. Members that exit on their first record own the partition for only a moment each.
 func isStalled(h *history, o Observation) bool {
@@ -149,16 +128,16 @@ func isStalled(h *history, o Observation) bool {
 // ownersGone counts the owners that went away while a backlog, observed at now, was waiting.
 func ownersGone(h *history, b *Backlog, now time.Time) (n int) {
 	for _, d := range h.gone {
-		if now.Sub(d.rebalance.at) <= b.Waited && owns(d.member, b) {
+		if now.Sub(d.rebalance.at) <= b.Waited && contains(d.member.Assigned, partition{b.Topic, b.Partition}) {
 			n++
 		}
 	}
 	return n
 }
 
-func owns(m watch.Member, b *Backlog) bool {
-	return slices.ContainsFunc(m.Assigned, func(of watch.TopicPartitions) bool {
-		return of.Topic == b.Topic && slices.Contains(of.Partitions, b.Partition)
+func contains(list []watch.TopicPartitions, p partition) bool {
+	return slices.ContainsFunc(list, func(of watch.TopicPartitions) bool {
+		return of.Topic == p.topic && slices.Contains(of.Partitions, p.partition)
 	})
 }
 
@@ -197,7 +176,7 @@ func selfAssigned(h *history) time.Time {
 	return last
 }
 
-// withProgress adds the group's progress to the findings about its rebalances. A stall replaces
+// withProgress adds the group's progress to the findings about its rebalances. A problem replaces
 // the verdict Fine, and precedes every verdict that does not name a fault.
 func withProgress(h *history, ordinary *finding, all []*finding) []*finding {
 	if v := ordinary; v.Cause == Empty {
@@ -210,8 +189,17 @@ func withProgress(h *history, ordinary *finding, all []*finding) []*finding {
 			v.Says += fmt.Sprintf(" Records have waited for %s.", waitedIn(worst.Backlog, len(h.backlogs)))
 		}
 	}
-	stalls := detectStalls(h)
-	if len(stalls) == 0 {
+	found := detectStalls(h)
+	found = append(found, detectOverload(h)...)
+	if len(found) == 0 { // either would explain it
+		found = detectGrowingLag(h)
+	}
+	found = append(found, detectStuckWarmUps(h)...)
+	sortFindings(found)
+	if len(found) == 0 {
+		if ordinary.Cause == Fine {
+			addLag(h, ordinary)
+		}
 		return all
 	}
 	all = slices.DeleteFunc(all, func(f *finding) bool { return f.Cause == Fine })
@@ -219,7 +207,7 @@ func withProgress(h *history, ordinary *finding, all []*finding) []*finding {
 	for faults < len(all) && all[faults].namesFault() {
 		faults++
 	}
-	return slices.Insert(all, faults, stalls...)
+	return slices.Insert(all, faults, found...)
 }
 
 func (f *finding) namesFault() bool {

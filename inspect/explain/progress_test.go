@@ -41,8 +41,8 @@ func progressCases() []progressCase {
 		resets = append(resets, logged(when+10, n+2, member("a-1"), member("b-1"), tool), logged(when+12, n+3, a, b))
 	}
 	empty := []Observation{polled(595, "Empty"), polled(600, "Empty")}
-	return []progressCase{
-		{"a handler hangs", stable(waiting(func(*Backlog) {})), []Cause{Stalled}, Likely, "group reset g --topic orders:0 --to 9 --execute"},
+	return append(situations(), []progressCase{
+		{"a handler hangs", stable(waiting(func(*Backlog) {})), []Cause{Stalled}, Likely, "Check the owner's log"},
 		{"the backlog is recent", stable(waiting(func(b *Backlog) { b.Waited, b.Stalled = 20*time.Second, false })), []Cause{Fine}, Certain, "did not rebalance"},
 		{"the earlier commits are unknown", stable(waiting(func(b *Backlog) { b.Unconfirmed = true })), []Cause{Stalled}, Possible, "up to 9m"},
 		{"a member never commits", stable(waiting(func(b *Backlog) { b.Committed = nil })), []Cause{Stalled}, Likely, "never committed"},
@@ -51,7 +51,7 @@ func progressCases() []progressCase {
 		})), []Cause{OpenTransaction}, Likely, `transactional.id is "payments-1"`},
 		{"a transaction has no name", stable(waiting(func(b *Backlog) { b.Transaction = &watch.Transaction{Offset: 8} })), []Cause{OpenTransaction}, Likely, "hanging"},
 		{"the only member crash-loops", slices.Concat(loop, empty, []Observation{waiting(func(b *Backlog) { b.Owner = nil })}), []Cause{Stalled, LeavesRepeatedly}, Likely, "went away 4 times"},
-		{"each member exits at once", slices.Concat(loop, empty, []Observation{waiting(unowned)}), []Cause{Stalled, LeavesRepeatedly}, Likely, "To skip the record"},
+		{"each member exits at once", slices.Concat(loop, empty, []Observation{waiting(unowned)}), []Cause{Stalled, LeavesRepeatedly}, Likely, "roll it back"},
 		{"nobody consumes", append(slices.Clone(empty), waiting(unowned)), []Cause{Empty}, Certain, "Records have waited for 9m in orders-0"},
 		{"two resets of an empty group", slices.Concat(empty, commits(570, 590, 10, 0)), []Cause{Empty}, Certain, "no members"},
 		{"a consumer assigns itself", slices.Concat(empty, commits(0, 590, 30, 0)), []Cause{Fine}, Likely, "assign partitions themselves"},
@@ -59,7 +59,7 @@ func progressCases() []progressCase {
 		{"it is stuck in one partition", slices.Concat(empty, commits(0, 590, 30, 1), []Observation{waiting(unowned)}), []Cause{Stalled}, Possible, "not committing"},
 		{"it has stopped", slices.Concat(empty, commits(0, 200, 30, 0)), []Cause{Empty}, Certain, "no members"},
 		{"five live resets", resets, []Cause{LiveReset}, Certain, "paused 5 times"},
-	}
+	}...)
 }
 
 func TestVerdictsOnProgress(t *testing.T) {
@@ -67,6 +67,11 @@ func TestVerdictsOnProgress(t *testing.T) {
 		d := Diagnose("g", test.seen, Limits{})
 		if v := d.Verdicts[0]; !slices.Equal(causesOf(d), test.causes) || v.Sure != test.sure || !strings.Contains(v.Says+v.Do, test.text) {
 			t.Errorf("%s: got %+v, want %v, the first %s and with %q", test.name, d.Verdicts, test.causes, test.sure, test.text)
+		}
+		for _, v := range d.Verdicts {
+			if skips := strings.Contains(test.text, "group reset"); strings.Contains(v.Do, "group reset g") != skips || strings.Contains(v.Do, "--execute") {
+				t.Errorf("%s: got the advice %q, want no --execute, and a command that skips a record: %t", test.name, v.Do, skips)
+			}
 		}
 	}
 }

@@ -43,6 +43,16 @@ const (
 	// OpenTransaction: a partition is stalled because consumers cannot read past an open
 	// transaction.
 	OpenTransaction Cause = "open-transaction"
+	// StuckRebalance: records are waiting, and a rebalance is in progress that keeps the members from
+	// committing.
+	StuckRebalance Cause = "stuck-rebalance"
+	// Overloaded: a member receives more work than it can handle, as measured by
+	// member.Config.AutoBalance.
+	Overloaded Cause = "overloaded"
+	// FallingBehind: the group commits, but its lag grew throughout the observation.
+	FallingBehind Cause = "falling-behind"
+	// StuckWarmUp: a member fails to prepare partitions, or has exceeded its member.Config.WarmUp.
+	StuckWarmUp Cause = "stuck-warm-up"
 	// Unexplained: rebalances without a known cause.
 	Unexplained Cause = "unexplained"
 	// Empty: the group has no members, or does not exist.

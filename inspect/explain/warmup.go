@@ -1,10 +1,12 @@
 package explain
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
 	"time"
 
+	"github.com/groupkit/groupkit/inspect/explain/internal/about"
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
@@ -60,4 +62,83 @@ func (b rebalanceBuilder) timeWarmUps() {
 // starting a member and stopping the one that it replaces.
 func (r *rebalance) apart(other *rebalance) time.Duration {
 	return (r.at.Sub(other.at) - (r.warmed - other.warmed)).Abs()
+}
+
+// warmUpGrace is the time allowed for the rebalance that follows an expired warm-up.
+const warmUpGrace = 15 * time.Second
+
+// detectStuckWarmUps finds members whose current warm-up fails, or has outlasted its timeout. A member
+// whose warm-up is merely slow becomes ready at that timeout.
+func detectStuckWarmUps(h *history) []*finding {
+	if len(h.polls) == 0 {
+		return nil
+	}
+	poll := h.polls[len(h.polls)-1]
+	v := find(StuckWarmUp, Possible, doFixWarmUp)
+	var names []string
+	for _, m := range poll.Look.Members {
+		stuck := len(names)
+		for _, w := range m.WarmUps {
+			if w.Ready || len(w.Partitions) == 0 || len(w.Partitions[0].Partitions) == 0 {
+				continue
+			}
+			before := len(v.Evidence)
+			quoteWarmUp(h, v, m, w)
+			if len(v.Evidence) > before {
+				names = append(names, without(w.Partitions, nil)...)
+			}
+		}
+		if len(names) > stuck {
+			v.Members = append(v.Members, m.MemberRef)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	v.Says = fmt.Sprintf("%s cannot finish the warm-up of %s.", namedAll(v.Members), few(names, ", "))
+	return []*finding{v}
+}
+
+// quoteWarmUp adds the evidence that a warm-up is stuck, if there is any.
+func quoteWarmUp(h *history, v *finding, m watch.Member, w watch.WarmUp) {
+	now := h.polls[len(h.polls)-1].At
+	if w.Failing {
+		v.Sure = Likely
+		v.quote(now, SourcePoll, named(m.MemberRef)+" reported a failing warm-up when it last joined")
+	}
+	first := partition{w.Partitions[0].Topic, w.Partitions[0].Partitions[0]}
+	if since := warmingSince(h, m.ID, first); w.Timeout > 0 && now.Sub(since.At) > w.Timeout.Duration()+warmUpGrace {
+		v.Sure = Likely
+		v.quote(since.At, since.Source, fmt.Sprintf("%s has been warming up since then, for %s; its WarmUp is %s", named(m.MemberRef), about.Duration(now.Sub(since.At)), about.Duration(w.Timeout.Duration())))
+	}
+	for _, tp := range w.Partitions {
+		for _, n := range tp.Partitions {
+			for _, o := range h.partitionEvents[partition{tp.Topic, n}] {
+				if e := o.Said; e.Member == m.ID && e.Kind == "handler-failed" && e.Records == 0 && e.Attempt >= minRepeats {
+					v.quote(o.At, SourceMember, describeReport(e))
+					if isRecent(h, o.At) {
+						v.Sure = Likely
+					}
+				}
+			}
+		}
+	}
+}
+
+// warmingSince returns the first of the latest observations in which a member prepares a partition.
+// WarmUp.Since would depend on the member's clock, and is unknown until the member rejoins.
+func warmingSince(h *history, id string, p partition) (since Observation) {
+	prepares := func(m watch.Member) bool {
+		return m.ID == id && slices.ContainsFunc(m.WarmUps, func(w watch.WarmUp) bool { return contains(w.Partitions, p) })
+	}
+	since = h.polls[len(h.polls)-1]
+	for _, o := range slices.Backward(h.all) {
+		switch {
+		case o.Record != nil && slices.ContainsFunc(o.Record.Members, prepares), o.Look != nil && slices.ContainsFunc(o.Look.Members, prepares):
+			since = o
+		case o.Record != nil, o.Look != nil && o.Look.Settled():
+			return since
+		}
+	}
+	return since
 }

@@ -3,6 +3,7 @@ package offsetslog
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/watch"
@@ -16,10 +17,11 @@ func readWarmUps(subscription, userData []byte) (all []watch.WarmUp) {
 	if len(listed) == 0 {
 		return nil
 	}
-	var reports []memberbytes.WarmUp
+	var note memberbytes.JoinNote
 	if metadata, err := memberbytes.Subscription(subscription); err == nil {
-		reports = memberbytes.ParseJoinNote(metadata.UserData).Warming
+		note = memberbytes.ParseJoinNote(metadata.UserData)
 	}
+	reports, timeout := note.Warming, watch.Millis(time.Duration(max(note.WarmUpMillis, 0))*time.Millisecond)
 	for _, fromOneOwner := range listed {
 		byReport := map[int]wire.Partitions{} // -1 for those that are not reported yet
 		for topic, numbers := range fromOneOwner {
@@ -32,9 +34,9 @@ func readWarmUps(subscription, userData []byte) (all []watch.WarmUp) {
 			}
 		}
 		for _, i := range slices.Sorted(maps.Keys(byReport)) {
-			w := watch.WarmUp{Partitions: byReport[i].Sorted()}
+			w := watch.WarmUp{Partitions: byReport[i].Sorted(), Timeout: timeout}
 			if i >= 0 {
-				w.Since, w.Ready = wire.TimeOf(reports[i].Since), reports[i].Ready
+				w.Since, w.Ready, w.Failing = wire.TimeOf(reports[i].Since), reports[i].Ready, reports[i].Failing
 			}
 			all = append(all, w)
 		}

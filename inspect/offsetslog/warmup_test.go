@@ -31,6 +31,8 @@ func TestReadMemberDecodesWarmUps(t *testing.T) {
 		"canceled": {reportedWarmUp, `{"leader":"a"}`, "null"},
 		"one new, one reported and one canceled": {reportedWarmUp, `{"warmUp":[{"t":[3,1]}]}`,
 			"[" + unreported + `,{"partitions":[{"topic":"t","partitions":[1]}],"since":"1970-01-01T00:00:01Z","ready":true}]`},
+		"failing": {`{"warms":true,"warmUpMs":60000,"warming":[{"partitions":{"t":[3]},"since":1000,"failing":true}]}`, `{"warmUp":[{"t":[3]}]}`,
+			`[{"partitions":[{"topic":"t","partitions":[3]}],"since":"1970-01-01T00:00:01Z","ready":false,"failing":true,"timeoutMs":60000}]`},
 		"invalid time": {`{"warms":true,"warming":[{"partitions":{"t":[3]},"since":9000000000000000000}]}`, `{"warmUp":[{"t":[3]}]}`, "[" + unreported + "]"},
 	} {
 		if got := warmUpsOf(t, c.joined, c.assigned); got != c.want {

@@ -101,6 +101,9 @@ const (
 	// TimestampUnusable: the age of a record is unknown, because its timestamp is missing or in the
 	// future.
 	TimestampUnusable Code = "TIMESTAMP_UNUSABLE"
+	// ClockSkew: the local clock disagrees with the coordinator's clock, or with the timestamps of new
+	// records.
+	ClockSkew Code = "CLOCK_SKEW"
 	// MemberUnreadable: a member's metadata cannot be decoded.
 	MemberUnreadable Code = "MEMBER_UNREADABLE"
 	// ElectionUnclear: the group is a leader election run with member.Elect, but the winner cannot

@@ -117,6 +117,11 @@ type WarmUp struct {
 	// Ready reports whether the member has finished preparing, or has run out of time to prepare.
 	// Once Ready is true, the current owner revokes the partitions.
 	Ready bool `json:"ready"`
+	// Failing reports whether the member's open function was failing or stalled when the member last
+	// joined. A failure triggers no rebalance, so it may show only much later.
+	Failing bool `json:"failing,omitempty"`
+	// Timeout is the member's member.Config.WarmUp, or 0 if unknown. Only a failing warm-up lasts longer.
+	Timeout Millis `json:"timeoutMs,omitempty"`
 }
 
 // Member is the polled state of one group member.

@@ -34,7 +34,8 @@ completes, polling is the only source, so poll longer, such as --for 2m. Ctrl-C 
 and prints the diagnosis so far. A second Ctrl-C exits immediately.
 
 --events FILE adds a member's log to the evidence, and can be repeated. A client that the
-coordinator rejects appears only in its own log. The file has one JSON object per line, such as
+coordinator rejects appears only in its own log, and so does the reason why a handler or a
+warm-up fails. The file has one JSON object per line, such as
 {"time": "2026-01-02T15:04:05Z", "member": "...", "kind": "lost", "error": "..."}. A groupkit
 member writes this format with slog's JSON handler. Do not put its logger in a slog group,
 because the fields must be at the top level.

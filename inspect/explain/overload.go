@@ -1,0 +1,117 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/groupkit/groupkit/inspect/explain/internal/about"
+	"github.com/groupkit/groupkit/inspect/watch"
+)
+
+// Load is how busy a member's handlers are, as measured by member.Config.AutoBalance.
+type Load struct {
+	Member watch.MemberRef
+	// Utilization is the member's demand divided by its capacity. Above 1, it falls behind.
+	Utilization float64
+	// Inherited means that Utilization depends on the measurements of an earlier owner.
+	Inherited bool
+	// Lag is the total lag of the member's partitions, in offsets.
+	Lag int64
+	// Topic and Partition name the member's busiest partition, and PartitionUtilization is its part
+	// of Utilization.
+	Topic                string
+	Partition            int32
+	PartitionUtilization float64
+}
+
+// LagSample is a group's position at one time. All samples must cover the same partitions.
+type LagSample struct {
+	// Committed is the sum of the committed offsets, and Lag is the total lag in offsets.
+	Committed, Lag int64
+}
+
+// detectOverload finds members that receive more work than they can handle.
+func detectOverload(h *history) []*finding {
+	over := slices.DeleteFunc(slices.Clone(h.loads), func(o Observation) bool { return o.Load.Utilization <= 1 || o.Load.Lag == 0 })
+	if len(over) == 0 {
+		return nil
+	}
+	slices.SortStableFunc(over, func(a, b Observation) int { return cmp.Compare(b.Load.Utilization, a.Load.Utilization) })
+	worst := over[0].Load
+	v := find(Overloaded, Likely, doAddCapacity)
+	for _, o := range over {
+		l := o.Load
+		v.Members = append(v.Members, l.Member)
+		v.quote(o.At, o.Source, fmt.Sprintf("%s has a utilization of %.0f%%, and a lag of %d", named(l.Member), 100*l.Utilization, l.Lag))
+	}
+	v.Says = fmt.Sprintf("%s %s overloaded, at up to %.0f%% utilization; %s-%d alone accounts for %.0f%%.",
+		namedAll(v.Members), plural(len(over), "is", "are"), 100*worst.Utilization, worst.Topic, worst.Partition, 100*worst.PartitionUtilization)
+	if worst.PartitionUtilization > 1 {
+		v.Do = doSplitPartition
+	}
+	if worst.Inherited || worst.Utilization < 1.1 { // within the error of the measurement
+		v.Sure = Possible
+	}
+	return []*finding{v}
+}
+
+const (
+	// minLagSamples is how many samples show a trend: two in each third.
+	minLagSamples = 6
+	// minLagGrowth is the least growth, in offsets, that counts.
+	minLagGrowth = 10
+	// lastingGrowth is how long lag must grow to rule out a short burst.
+	lastingGrowth = 25 * time.Second
+)
+
+// detectGrowingLag finds lag that grows although the group commits. Lag also rises between any two
+// commits, so it compares the thirds of the observation, each of which must include a commit.
+func detectGrowingLag(h *history) []*finding {
+	n := len(h.lags)
+	if n < minLagSamples {
+		return nil
+	}
+	first, last := h.lags[0], h.lags[n-1]
+	var least, most [3]int64
+	for i := range 3 {
+		third := h.lags[i*n/3 : (i+1)*n/3]
+		if third[len(third)-1].Lag.Committed <= h.lags[max(i*n/3-1, 0)].Lag.Committed {
+			return nil
+		}
+		byLag := func(a, b Observation) int { return cmp.Compare(a.Lag.Lag, b.Lag.Lag) }
+		least[i], most[i] = slices.MinFunc(third, byLag).Lag.Lag, slices.MaxFunc(third, byLag).Lag.Lag
+	}
+	span := last.At.Sub(first.At)
+	consumed := last.Lag.Committed - first.Lag.Committed
+	arrived := consumed + last.Lag.Lag - first.Lag.Lag
+	jitter := max(minLagGrowth, float64(arrived)/span.Seconds()) // a second's records
+	if least[1] <= least[0] || least[2] <= least[1] || float64(least[2]-most[0]) < jitter {
+		return nil
+	}
+	v := find(FallingBehind, Likely, doCatchUp)
+	if span < lastingGrowth || slices.ContainsFunc(h.waits, func(w wait) bool { return w.to.After(first.At) }) {
+		v.Sure, v.Do = Possible, doConfirmGrowth+" "+v.Do
+	}
+	v.Says = fmt.Sprintf("The group is falling behind: its lag grew from %d to %d in %s.", first.Lag.Lag, last.Lag.Lag, about.Duration(span))
+	v.quote(last.At, last.Source, fmt.Sprintf("%d offsets arrived in that time, and %d were committed", arrived, consumed))
+	return []*finding{v}
+}
+
+// addLag adds the lag to the evidence of a [Fine] verdict. It lowers the verdict to [Possible] if
+// the lag only grew, which it also does between two commits.
+func addLag(h *history, v *finding) {
+	n := len(h.lags)
+	if n == 0 {
+		return
+	}
+	first, last := h.lags[0], h.lags[n-1]
+	v.quote(last.At, last.Source, fmt.Sprintf("its lag is %d", last.Lag.Lag))
+	if last.Lag.Lag-first.Lag.Lag >= minLagGrowth && slices.IsSortedFunc(h.lags, func(a, b Observation) int { return cmp.Compare(a.Lag.Lag, b.Lag.Lag) }) {
+		v.Sure = Possible
+		v.Says += fmt.Sprintf(" But its lag grew from %d to %d in %s.", first.Lag.Lag, last.Lag.Lag, about.Duration(last.At.Sub(first.At)))
+		v.Do = strings.TrimPrefix(v.Do+" "+doConfirmGrowth, doNothing+" ")
+	}
+}

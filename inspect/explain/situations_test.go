@@ -1,0 +1,95 @@
+package explain
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/groupkit/groupkit/inspect/watch"
+)
+
+// situations are healthy and unhealthy groups that resemble each other. Only those whose text has a
+// reset command may advise one.
+func situations() []progressCase {
+	a, b := member("a-1", 0), member("b-1", 1)
+	stable := func(more ...Observation) []Observation {
+		return append([]Observation{logged(0, 1, a, b), polled(595, "Stable", a, b), polled(600, "Stable", a, b)}, more...)
+	}
+	stuck := waiting(func(*Backlog) {})
+	other := waiting(func(o *Backlog) { o.Partition, o.Owner = 1, &b.MemberRef })
+	unowned := waiting(func(b *Backlog) { b.Owner = nil })
+	failed := func(id string, partition int32, offset int64, records int) Observation {
+		return said(590, MemberEvent{Member: id, Kind: "handler-failed", Topic: "orders", Partition: partition, Offset: offset, Records: records, Attempt: 9, Error: "it broke"})
+	}
+	reported := func(seconds float64, id, kind, reason string) Observation {
+		return said(seconds, MemberEvent{Member: id, Kind: kind, Topic: "orders", Reason: reason, Error: "the details"})
+	}
+	// lag has a sample per second, in which 100 offsets arrive.
+	lag := func(seconds int, committed func(second int64) int64) []Observation {
+		all := stable()
+		for s := range int64(seconds + 1) {
+			all = append(all, Observation{At: at(float64(600 - int64(seconds) + s)), Source: SourcePoll, Lag: &LagSample{committed(s), 1000 + 100*s - committed(s)}})
+		}
+		return all
+	}
+	load := func(member, partition float64) Observation {
+		return Observation{At: at(600), Source: SourcePoll, Load: &Load{Member: a.MemberRef, Utilization: member, Lag: 900, Topic: "orders", PartitionUtilization: partition}}
+	}
+	warming := func(since float64, w watch.WarmUp, more ...Observation) []Observation {
+		next := member("c-1")
+		w.Partitions, w.Timeout = a.Assigned, watch.Millis(5*time.Minute)
+		next.WarmUps = []watch.WarmUp{w}
+		return append([]Observation{logged(0, 1, a), logged(since, 2, a, next), polled(since-1, "Stable", a), polled(600, "Stable", a, next)}, more...)
+	}
+	stalled := []Cause{Stalled}
+	return []progressCase{
+		{"one record fails", stable(stuck, failed("a-1", 0, 8, 1)), stalled, Likely, "groupctl group reset g --topic orders:0 --to 9 (a dry run)"},
+		{"one record blocks the partition", stable(stuck, failed("a-1", 0, 8, 1), reported(595, "a-1", "blocked", "handler-failing")), stalled, Likely, "group reset g --topic orders:0 --to 9 "},
+		{"a batch fails", stable(stuck, failed("a-1", 0, 8, 90)), stalled, Likely, `a batch of 90 records from offset 8 of orders-0, in attempt 9: "it broke"`},
+		{"a later record fails", stable(stuck, failed("a-1", 0, 20, 1)), stalled, Likely, "the record at offset 20"},
+		{"an earlier record failed", stable(stuck, failed("a-1", 0, 3, 1)), stalled, Likely, "Check the owner's log"},
+		{"the failure is over", stable(stuck, failed("a-1", 0, 8, 1), reported(595, "a-1", "recovered", "")), stalled, Likely, "Check the owner's log"},
+		{"a dead-letter write fails", stable(stuck, reported(100, "a-1", "blocked", "write"), failed("a-1", 0, 8, 1)), stalled, Likely, "blocked (write)"},
+		{"the open function fails", stable(stuck, reported(100, "a-1", "blocked", "start"), failed("a-1", 0, 0, 0)), stalled, Likely, `blocked (start): "the details"`},
+		{"an earlier owner was blocked", stable(stuck, reported(100, "z-1", "blocked", "start")), stalled, Likely, "Check the owner's log"},
+		{"every handler fails", stable(stuck, other, failed("a-1", 0, 8, 1), failed("b-1", 1, 8, 1)), stalled, Likely, "Skipping records does not help"},
+		{"the database is down", slices.Concat(stable(stuck, other, failed("a-1", 0, 8, 1)), commits(0, 60, 5, 0, 1)), stalled, Likely, "All 2 partitions stopped together"},
+		{"two partitions stopped apart", slices.Concat(stable(stuck, other), commits(0, 10, 5, 0), commits(0, 60, 5, 1)), stalled, Likely, "1 other partition.Check the owner's log"},
+		{"a member commits rarely", slices.Concat(stable(waiting(func(b *Backlog) { b.Waited = 70 * time.Second })), commits(170, 530, 90, 0)), stalled, Possible, "usually commits there only every 1m30s"},
+		{"the clocks disagree", stable(waiting(func(b *Backlog) { b.Waited, b.Stalled, b.Undated = 0, false, true })), stalled, Possible, "an unknown time"},
+
+		{"a rebalance is stuck", []Observation{logged(0, 1, a, b), polled(593, "PreparingRebalance", a, b), polled(600, "PreparingRebalance", a, b), unowned}, []Cause{SlowToRejoin, StuckRebalance}, Possible, "waited up to 7s for a member to rejoin"},
+		{"one poll finds a rebalance", []Observation{logged(0, 1, a, b), polled(600, "PreparingRebalance", a, b), unowned}, []Cause{StuckRebalance}, Possible, "A rebalance is in progress"},
+		{"a rebalance follows a stall", stable(polled(601, "PreparingRebalance", a, b), unowned), stalled, Likely, "Check the owner's log"},
+
+		{"a member is busy", stable(load(0.9, 0.5)), []Cause{Fine}, Certain, "Nothing."},
+		{"a member is overloaded", stable(load(1.5, 0.5)), []Cause{Overloaded}, Likely, "Add members"},
+		{"a partition is too hot", stable(load(2.01, 2.01)), []Cause{Overloaded}, Likely, "orders-0 alone accounts for 201%.Speed up"},
+		{"the lag is steady", lag(30, func(s int64) int64 { return 100 * s }), []Cause{Fine}, Certain, "Nothing."},
+		{"the lag shrinks", lag(30, func(s int64) int64 { return 120 * s }), []Cause{Fine}, Certain, "Nothing."},
+		{"the lag rises between commits", lag(30, func(s int64) int64 { return 100 * (s - s%8) }), []Cause{Fine}, Certain, "Nothing."},
+		{"no commit is due yet", lag(5, func(int64) int64 { return 0 }), []Cause{Fine}, Possible, "But its lag grew from 1000 to 1500"},
+		{"the lag grows", lag(30, func(s int64) int64 { return 50 * (s - s%5) }), []Cause{FallingBehind}, Likely, "from 1000 to 2500 in 30s"},
+		{"the lag grows briefly", lag(5, func(s int64) int64 { return 50 * s }), []Cause{FallingBehind}, Possible, "--for 2m"},
+
+		{"a warm-up runs", warming(500, watch.WarmUp{}), []Cause{Fine}, Certain, "1 member joined"},
+		{"a warm-up is ready", warming(100, watch.WarmUp{Ready: true}), []Cause{Fine}, Certain, "1 member joined"},
+		{"a warm-up is overdue", warming(100, watch.WarmUp{}), []Cause{StuckWarmUp}, Likely, `"c-1" cannot finish the warm-up of orders-0`},
+		{"a warm-up fails, by the log", warming(500, watch.WarmUp{}, failed("c-1", 0, 0, 0)), []Cause{StuckWarmUp}, Likely, "pause the deployment"},
+		{"a warm-up fails, by the metadata", warming(500, watch.WarmUp{Failing: true}), []Cause{StuckWarmUp}, Likely, "pause the deployment"},
+	}
+}
+
+func TestOnlyTheLatestFailureInAPartitionIsKept(t *testing.T) {
+	const failed = `"msg":"group member handler-failed","member":"a-1","topic":"orders","records":1,"err":"it broke",`
+	lines := line(1, failed+`"partition":2,"offset":7`) + line(2, failed+`"partition":3,"offset":5`) + line(3, failed+`"partition":2,"offset":8`)
+	heard, err := ReadMemberEvents(strings.NewReader(lines), "g", start)
+	var got []int64
+	for _, o := range heard.Said {
+		got = append(got, o.Said.Offset)
+	}
+	if want := []int64{8, 5}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %v and failures at the offsets %v, want %v", err, got, want)
+	}
+}

@@ -1,0 +1,198 @@
+package explain
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/groupkit/groupkit/inspect/explain/internal/about"
+	"github.com/groupkit/groupkit/internal/shell"
+)
+
+// stalledFinding explains backlogs whose committed offset does not move. A stall alone says nothing
+// about a record or a handler, so only a member's log can blame either.
+func stalledFinding(h *history, backlogs []Observation) *finding {
+	v, worst := stallFinding(h, Stalled, backlogs)
+	waited := waitedIn(worst, len(backlogs))
+	v.Says = fmt.Sprintf("The group is not committing: records have waited for %s.", waited)
+	var reports []*Observation
+	for _, o := range backlogs {
+		if report := reportOn(h, o.Backlog); report != nil {
+			reports = append(reports, report)
+			v.quote(report.At, SourceMember, describeReport(report.Said))
+		}
+	}
+	departures := ownersGone(h, worst, backlogs[0].At)
+	if w := blockingRebalance(h, worst); w != nil && departures < 2 {
+		v.Cause, v.Sure, v.Do = StuckRebalance, Possible, h.advise(doFindHoldUp)
+		if w.to.Sub(w.from) >= h.limits.Slow {
+			v.Sure = Likely
+		}
+		v.Says = fmt.Sprintf("A rebalance is in progress, and the group is not committing: records have waited for %s.", waited)
+		v.quote(w.from, SourcePoll, fmt.Sprintf("the group has been rebalancing since then or earlier, and is now %s", h.polls[len(h.polls)-1].Look.State))
+		return v
+	}
+	together := stoppedTogether(h, backlogs)
+	if together != "" {
+		v.Says += " " + together
+	}
+	if departures >= 2 {
+		v.Says += fmt.Sprintf(" Its owner went away %s in that time, as in a crash loop.", times(departures))
+	}
+	switch usual := usualCommitGap(h, worst); {
+	case len(reports) > 0:
+		v.Sure, v.Do = Likely, doFixReported
+		v.Says += " " + upperFirst(describeReport(reports[0].Said)) + "."
+		if len(reports) > 1 || together != "" {
+			v.Do = doFindShared
+		} else if e := reports[0].Said; slices.ContainsFunc(backlogs, func(o Observation) bool { return e.namesFirstRecord(o.Backlog) }) {
+			// The record may come after markers or aborted records, so a relative reset could miss it.
+			v.Do += fmt.Sprintf(" Only if the record itself is at fault, and you can afford to lose it, preview skipping it: groupctl %s (a dry run).",
+				shell.OfGroup("reset", h.group, "--topic", fmt.Sprintf("%s:%d", e.Topic, e.Partition), "--to", fmt.Sprint(e.Offset+1)))
+		}
+	case departures >= 2:
+		v.Do = doFindCrashOnRecord
+	case worst.Committed == nil:
+		v.Says += " It has never committed an offset there."
+		v.Do = doFindCommit
+	case worst.Waited < usual*3/2:
+		v.Says += fmt.Sprintf(" However, it usually commits there only every %s.", about.Duration(usual))
+		v.Sure, v.Do = Possible, doFindStall
+	case together != "":
+		v.Do = doFindShared
+	default:
+		v.Do = doFindStall
+	}
+	if v.Sure == Possible {
+		v.Do = doConfirmStall + " " + v.Do
+	}
+	return v
+}
+
+// blockingRebalance returns the rebalance in progress if it can account for a backlog, or nil.
+func blockingRebalance(h *history, b *Backlog) *wait {
+	if len(h.waits) == 0 {
+		return nil
+	}
+	w := &h.waits[len(h.waits)-1]
+	switch {
+	case w.over, w.first.Type != "classic" && b.Owner != nil: // KIP-848 stops only the partitions that move
+		return nil
+	case w.before != nil && w.to.Sub(w.from) < b.Waited/2: // the stall came first
+		return nil
+	}
+	return w
+}
+
+// reportOn returns the latest event in which a member reported that it cannot advance past a
+// backlog's committed offset, or nil. Offsets and member IDs, not times, show that it still applies.
+func reportOn(h *history, b *Backlog) *Observation {
+	var failure, state *Observation
+	events := h.partitionEvents[partition{b.Topic, b.Partition}]
+	for i := range events {
+		e := events[i].Said
+		isOwner := b.Owner == nil || b.Owner.ID == e.Member
+		switch {
+		case e.Kind == "recovered":
+			if isOwner {
+				failure, state = nil, nil
+			}
+		case e.Records > 0 && e.Kind != "stalled":
+			if b.Committed == nil || e.Offset+int64(e.Records) > *b.Committed {
+				failure = &events[i]
+			}
+		case isOwner && e.Kind != "handler-failed":
+			state = &events[i]
+		case isOwner && (b.Committed == nil || isRecent(h, events[i].At)): // a successful open logs nothing
+			failure = &events[i]
+		}
+	}
+	// A partition that is blocked by something else, such as a write, is not held up by its record.
+	if failure == nil || state != nil && state.Said.Reason != "handler-failing" && (state.Said.Kind == "blocked" || state.At.After(failure.At)) {
+		return state
+	}
+	return failure
+}
+
+// retriedWithin is how recent a failure must be to count as ongoing. Members retry much sooner.
+const retriedWithin = 2 * time.Minute
+
+func isRecent(h *history, at time.Time) bool {
+	return len(h.polls) == 0 || h.polls[len(h.polls)-1].At.Sub(at) <= retriedWithin
+}
+
+// namesFirstRecord reports whether the event blames a single record, and no other record waits before it.
+func (e *MemberEvent) namesFirstRecord(b *Backlog) bool {
+	first := b.Record
+	if first == nil {
+		first = b.Committed
+	}
+	return e.Kind != "stalled" && e.Records == 1 && e.Topic == b.Topic && e.Partition == b.Partition && b.Committed != nil && e.Offset == *first
+}
+
+// describeReport describes an event about a partition.
+func describeReport(e *MemberEvent) string {
+	name := fmt.Sprintf("%s-%d", e.Topic, e.Partition)
+	var what string
+	switch {
+	case e.Kind == "blocked":
+		what = fmt.Sprintf("%s is blocked (%s)", name, e.Reason)
+	case e.Kind == "stalled":
+		what = name + " is stalled"
+	case e.Records == 1:
+		what = fmt.Sprintf("it failed on the record at offset %d of %s", e.Offset, name)
+	case e.Records > 1:
+		what = fmt.Sprintf("it failed on a batch of %d records from offset %d of %s", e.Records, e.Offset, name)
+	default:
+		what = "it failed in " + name
+	}
+	if e.Attempt > 1 {
+		what += fmt.Sprintf(", in attempt %d", e.Attempt)
+	}
+	return fmt.Sprintf("%s logged that %s: %.300q", named(refOf(*e)), what, e.Error)
+}
+
+// togetherWithin is how far apart the last commits of partitions that stopped together may be.
+const togetherWithin = 15 * time.Second
+
+// stoppedTogether returns a sentence if several backlogs last advanced at about the same time, or "".
+func stoppedTogether(h *history, backlogs []Observation) string {
+	var stopped []time.Time
+	for _, o := range backlogs {
+		advances := advancesOf(h, o.Backlog)
+		if len(advances) == 0 {
+			return ""
+		}
+		stopped = append(stopped, advances[len(advances)-1])
+	}
+	slices.SortFunc(stopped, time.Time.Compare)
+	n := len(stopped)
+	if n < 2 || stopped[n-1].Sub(stopped[0]) > togetherWithin {
+		return ""
+	}
+	if len(h.polls) > 0 && n == countAssigned(*h.polls[len(h.polls)-1].Look) {
+		return fmt.Sprintf("All %d partitions stopped together.", n)
+	}
+	return fmt.Sprintf("These %d partitions stopped together.", n)
+}
+
+// advancesOf returns when the committed offset of a backlog's partition was seen to change.
+func advancesOf(h *history, b *Backlog) (at []time.Time) {
+	all := h.commits[partition{b.Topic, b.Partition}]
+	for i, o := range all {
+		if o.Source == SourcePoll || i > 0 && o.Commit.Offset != all[i-1].Commit.Offset { // a poll reports only changes
+			at = append(at, o.At)
+		}
+	}
+	return at
+}
+
+// usualCommitGap returns the usual time between the advances of a backlog's partition, or 0 if unknown.
+func usualCommitGap(h *history, b *Backlog) time.Duration {
+	advances := advancesOf(h, b)
+	if len(advances) < minRepeats {
+		return 0
+	}
+	usual, _ := gaps(advances)
+	return usual
+}

@@ -1,0 +1,126 @@
+package inspect
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/groupkit/groupkit/inspect/explain"
+	"github.com/groupkit/groupkit/inspect/internal/oldest"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
+	"github.com/groupkit/groupkit/inspect/internal/wire"
+	"github.com/groupkit/groupkit/inspect/problem"
+)
+
+// clockTolerance is the largest difference between clocks that polling delays and batching can explain.
+const clockTolerance = 5 * time.Second
+
+// clocks says how far other clocks are ahead of the local clock.
+type clocks struct {
+	// coordinator is 0 unless it visibly differs. If atLeast is set, it is only a lower bound.
+	coordinator time.Duration
+	atLeast     bool
+	producers   map[rpc.PartitionID]time.Duration
+}
+
+// producerClocks measures the producers' clocks in idle partitions, by the timestamp of a record that
+// arrived between two samples.
+func (in *Inspector) producerClocks(ctx context.Context, samples lagSamples) map[rpc.PartitionID]time.Duration {
+	var positions []oldest.Position
+	ends, topics := map[rpc.PartitionID]int64{}, map[string]bool{}
+	for p := range samples.idle() {
+		if from, end := samples[0].offsets[p].end, samples[len(samples)-1].offsets[p].end; from < end {
+			positions = append(positions, oldest.Position{PartitionID: p, At: from})
+			ends[p], topics[p.Topic] = end, true
+		}
+	}
+	if len(positions) == 0 {
+		return nil
+	}
+	ctx, cancel := rpc.Step(ctx, 0.2)
+	defer cancel()
+	leaders := in.cluster.Leaders(ctx, wire.SortedKeys(topics), nil).ByName
+	records, _ := in.oldest.Find(ctx, oldest.Search{Cluster: in.cluster, Topics: leaders, Ends: ends, Cacheable: func(string) bool { return false }}, positions)
+	ahead := map[rpc.PartitionID]time.Duration{}
+	for position, record := range records {
+		if record.None || !record.Due.IsZero() || record.Written.UnixMilli() < 0 {
+			continue
+		}
+		after, by := samples.arrival(position.PartitionID, record.Offset)
+		ahead[position.PartitionID] = 0
+		if record.Written.Before(after.Add(-clockTolerance)) {
+			ahead[position.PartitionID] = record.Written.Sub(after)
+		} else if record.Written.After(by.Add(clockTolerance)) {
+			ahead[position.PartitionID] = record.Written.Sub(by)
+		}
+	}
+	return ahead
+}
+
+// compareWithLog measures the coordinator's clock by the commits that both polls and the log show.
+// Without any, it can only notice log entries from the future.
+func (c *clocks) compareWithLog(polled, logged []explain.Observation, written map[explain.Commit]time.Time, now time.Time) {
+	var ahead []time.Duration
+	for _, o := range polled {
+		if o.Commit != nil && !written[*o.Commit].IsZero() {
+			ahead = append(ahead, written[*o.Commit].Sub(o.At))
+		}
+	}
+	if len(ahead) > 0 {
+		if skew := median(ahead); skew.Abs() > clockTolerance {
+			c.coordinator = skew
+		}
+		return
+	}
+	for _, o := range logged {
+		if skew := o.At.Sub(now); skew > max(c.coordinator, clockTolerance) {
+			c.coordinator, c.atLeast = skew, true
+		}
+	}
+	if c.atLeast && len(c.producers) > 0 {
+		if skew := median(slices.Collect(maps.Values(c.producers))); skew >= c.coordinator-clockTolerance {
+			c.coordinator, c.atLeast = skew, false // two clocks agree that the local clock is behind
+		}
+	}
+}
+
+func median(all []time.Duration) time.Duration {
+	slices.Sort(all)
+	return all[len(all)/2]
+}
+
+// warnings reports the clocks that disagree.
+func (c *clocks) warnings(group string) (all []Problem) {
+	describe := func(ahead time.Duration) string {
+		if ahead < 0 {
+			return fmt.Sprint(-ahead.Round(time.Second), " behind")
+		}
+		return fmt.Sprint(ahead.Round(time.Second), " ahead of")
+	}
+	if c.coordinator != 0 {
+		skew := describe(-c.coordinator)
+		if c.atLeast {
+			skew = "at least " + skew
+		}
+		all = append(all, Problem{
+			Code: CodeClockSkew, Target: group,
+			Message: fmt.Sprintf("the local clock is %s the coordinator's clock, so --since selects a shifted period, and times are shown by the coordinator's clock; synchronize the clocks", skew),
+		})
+	}
+	var names []string
+	var skews []time.Duration
+	for _, p := range slices.SortedFunc(maps.Keys(c.producers), rpc.ComparePartitions) {
+		if skew := c.producers[p] - c.coordinator; skew.Abs() > clockTolerance {
+			names, skews = append(names, fmt.Sprintf("%s-%d", p.Topic, p.Partition)), append(skews, skew)
+		}
+	}
+	if len(names) > 0 {
+		all = append(all, Problem{
+			Code: CodeClockSkew, Target: names[0],
+			Message: fmt.Sprintf("the timestamps of new records in %s are %s their arrival, so waiting times may be inaccurate; unless they are event times, check the producer's clock and the local clock", problem.FewOf(names), describe(median(skews))),
+		})
+	}
+	return all
+}

@@ -1,0 +1,167 @@
+package inspect
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/groupkit/groupkit/inspect/explain"
+	"github.com/groupkit/groupkit/inspect/internal/poll"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
+)
+
+const (
+	// minSampleInterval and maxSamples bound how often Explain reads the lag while it polls.
+	minSampleInterval = time.Second
+	maxSamples        = 30
+	// firstSampleAfter lets the first poll go first.
+	firstSampleAfter = 100 * time.Millisecond
+	// sampleTimeout is how long a sample may outlast the polling.
+	sampleTimeout = 5 * time.Second
+	// confirmingRecording exceeds the five seconds after which most clients commit, and after
+	// which a rebalance counts as slow.
+	confirmingRecording = 7500 * time.Millisecond
+)
+
+// lagSample has the offsets of a group's partitions at one time.
+type lagSample struct {
+	at      time.Time
+	offsets map[rpc.PartitionID]sampledOffsets
+}
+
+// sampledOffsets are a partition's committed offset, which is -1 if there is none, and its end offset.
+type sampledOffsets struct{ committed, end int64 }
+
+// lagSamples are in time order. Unlike a record's timestamp, they prove when a record was in the log.
+type lagSamples []lagSample
+
+// record runs the recorder, and samples the lag meanwhile.
+func (in *Inspector) record(ctx context.Context, recorder *poll.Recorder, how Explaining) (samples lagSamples) {
+	interval := max(how.For/maxSamples, minSampleInterval)
+	run := func(duration time.Duration) {
+		var polling sync.WaitGroup
+		defer polling.Wait()
+		polling.Go(func() { recorder.Run(ctx, duration) })
+		if how.NoLag || how.For < minSampleInterval {
+			return
+		}
+		ctx, cancel := context.WithTimeout(ctx, duration+sampleTimeout)
+		defer cancel()
+		for end, pause := time.Now().Add(duration), firstSampleAfter; time.Until(end) > pause && rpc.Sleep(ctx, pause); pause = interval {
+			// A failure costs only a sample. The read after polling reports it.
+			if answer, _ := in.DescribeGroups(ctx, GroupDetails{Lag: true}, recorder.Group); len(answer.Data) > 0 {
+				samples.add(&answer.Data[0])
+			}
+		}
+	}
+	run(how.For)
+	isSuspect := len(samples.idle()) > 0 || recorder.Last != nil && !recorder.Last.Settled()
+	if isSuspect && how.For >= defaultRecording && how.For < confirmingRecording && ctx.Err() == nil {
+		run(confirmingRecording - how.For)
+	}
+	return samples
+}
+
+func (s *lagSamples) add(group *Group) {
+	if group.Lag == nil {
+		return
+	}
+	sample := lagSample{time.Now(), map[rpc.PartitionID]sampledOffsets{}}
+	for _, row := range group.Lag.Partitions {
+		switch {
+		case row.End == nil, row.Unsubscribed:
+		case row.Committed != nil:
+			sample.offsets[row.id()] = sampledOffsets{*row.Committed, *row.End}
+		case row.Uncommitted:
+			sample.offsets[row.id()] = sampledOffsets{-1, *row.End}
+		}
+	}
+	*s = append(*s, sample)
+}
+
+// idle returns the partitions that had lag in the first sample, and the same committed offset in the last.
+func (s lagSamples) idle() map[rpc.PartitionID]bool {
+	if len(s) < 2 {
+		return nil
+	}
+	idle := map[rpc.PartitionID]bool{}
+	for p, first := range s[0].offsets {
+		if last, ok := s[len(s)-1].offsets[p]; ok && first.committed >= 0 && first.committed < first.end && last.committed == first.committed {
+			idle[p] = true
+		}
+	}
+	return idle
+}
+
+// arrival returns the last sample that lacked an offset, and the first that had it. Either may be zero.
+func (s lagSamples) arrival(p rpc.PartitionID, offset int64) (after, by time.Time) {
+	for _, sample := range s {
+		if o, ok := sample.offsets[p]; ok && o.end > offset {
+			return after, sample.at
+		} else if ok {
+			after = sample.at
+		}
+	}
+	return after, time.Time{}
+}
+
+// rate returns how many offsets per second a partition gained, or 0 if that is unknown.
+func (s lagSamples) rate(p rpc.PartitionID) float64 {
+	if len(s) < 2 {
+		return 0
+	}
+	first, last := s[0], s[len(s)-1]
+	if was, ok := first.offsets[p]; ok && last.at.After(first.at) {
+		return float64(max(last.offsets[p].end-was.end, 0)) / last.at.Sub(first.at).Seconds()
+	}
+	return 0
+}
+
+// totals returns an observation per sample, which sums the partitions that have a commit in all of
+// them. It omits retry partitions whose records are not due.
+func (s lagSamples) totals(group *Group) (all []explain.Observation) {
+	var counted []rpc.PartitionID
+	for _, row := range group.Lag.Partitions {
+		if row.DueIn == nil && !slices.ContainsFunc(s, func(sample lagSample) bool {
+			o, ok := sample.offsets[row.id()]
+			return !ok || o.committed < 0
+		}) {
+			counted = append(counted, row.id())
+		}
+	}
+	if len(counted) == 0 {
+		return nil
+	}
+	for _, sample := range s {
+		var total explain.LagSample
+		for _, p := range counted {
+			o := sample.offsets[p]
+			total.Committed += o.committed
+			total.Lag += max(o.end-o.committed, 0)
+		}
+		all = append(all, explain.Observation{At: sample.at, Source: explain.SourcePoll, Lag: &total})
+	}
+	return all
+}
+
+// loadsOf returns an observation for each member whose utilization is known.
+func loadsOf(group *Group, now time.Time) (all []explain.Observation) {
+	busiest := map[string]*PartitionLag{}
+	for i := range group.Lag.Partitions {
+		row := &group.Lag.Partitions[i]
+		if row.Member != nil && row.Load != nil && (busiest[*row.Member] == nil || row.Load.Demand > busiest[*row.Member].Load.Demand) {
+			busiest[*row.Member] = row
+		}
+	}
+	for i := range group.Members {
+		m := &group.Members[i]
+		if row := busiest[m.ID]; row != nil && m.Load != nil && m.Load.Utilization != nil && m.Lag != nil {
+			all = append(all, explain.Observation{At: now, Source: explain.SourcePoll, Load: &explain.Load{
+				Member: *refOf(m), Utilization: *m.Load.Utilization, Lag: *m.Lag, Inherited: m.Load.Inherited > 0,
+				Topic: row.Topic, Partition: row.Partition, PartitionUtilization: row.Load.Demand / *m.Load.Capacity,
+			}})
+		}
+	}
+	return all
+}
