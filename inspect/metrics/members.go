@@ -11,6 +11,7 @@ import (
 type memberGauges struct {
 	utilization *float64       // the highest, or nil if no member reports one
 	warmUpAge   *time.Duration // of the oldest warm-up, or nil if there is none
+	failing     int            // warm-ups whose open function fails
 	// warming has the poll that first saw each warm-up. The start time that a member reports is by
 	// its own clock.
 	warming map[warmUpKey]time.Time
@@ -38,6 +39,9 @@ func (m *memberGauges) update(found inspect.Group, at time.Time, hasCommits bool
 			id = *member.Instance
 		}
 		for _, w := range member.WarmUps {
+			if w.Failing {
+				now.failing++
+			}
 			for _, of := range w.Partitions {
 				for _, number := range of.Partitions {
 					now.addWarmUp(warmUpKey{id, partitionKey{of.Topic, number}}, m.warming, at)
@@ -68,7 +72,7 @@ func (m *memberGauges) series() (n int) {
 		n++
 	}
 	if m.warmUpAge != nil {
-		n++
+		n += 2
 	}
 	return n
 }

@@ -14,7 +14,7 @@ const (
 	// perGroup and perPartition are the maximum numbers of series of each. A group's memberGauges
 	// add up to perMembers.
 	perGroup     = 19
-	perMembers   = 2
+	perMembers   = 3
 	perPartition = 3
 )
 
@@ -218,6 +218,11 @@ func (e *Exporter) renderGroups(t *text, groups []groupRow, now time.Time) {
 	each("groupkit_group_warm_up_seconds", gauge, "Time for which the exporter has seen the group's oldest warm-up. Absent if there is none.", func(g groupRow) {
 		if g.members.warmUpAge != nil {
 			t.sample(g.members.warmUpAge.Seconds(), "group", g.name)
+		}
+	})
+	each("groupkit_group_failing_warm_ups", gauge, "Warm-ups whose open function was failing or stalled when their member last rejoined. Absent if there is no warm-up.", func(g groupRow) {
+		if g.members.warmUpAge != nil {
+			t.sample(float64(g.members.failing), "group", g.name)
 		}
 	})
 	each("groupkit_group_progress_total", counter, "Polls that found a changed committed offset.", func(g groupRow) {
