@@ -66,35 +66,39 @@ func partitionsOf(m *testMember) (n int) {
 func TestANewLeaderKeepsPartitionsBeyondAStaleCount(t *testing.T) {
 	for name, fault := range metadataFaults {
 		t.Run(name, func(t *testing.T) {
-			kafkatest.InVirtualTime(t, func(t *testing.T) {
-				cluster := fakeCluster(t, 4)
-				draining := member.HooksConfig{Traits: member.Traits{Draining: true}}
-				first := startMember(t, cluster, draining)
-				eventually(t, "the first member leads", first.hooks.Leading)
-				link := cluster.NewLink(t)
-				successor := startMember(t, cluster, draining, kgo.Dialer(link.Dial))
-				time.Sleep(5 * time.Second)
-				owner := startMember(t, cluster, member.HooksConfig{}, kgo.Dialer(link.Dial))
-				time.Sleep(5 * time.Second)
-				faulty := growTopic(t, cluster, link, fault)
-				first.hooks.Replan("test")
-				eventually(t, "one member has 6 partitions", func() bool { return partitionsOf(owner) == 6 })
-				time.Sleep(5 * time.Second)
+			// The coordinator may also elect the owner.
+			for tries, elected := 0, false; !elected && !t.Failed(); tries++ {
+				if tries == 100 {
+					t.Fatal("got the owner as the leader every time, want the member with the stale cache")
+				}
+				kafkatest.InVirtualTime(t, func(t *testing.T) {
+					cluster := fakeCluster(t, 4)
+					draining := member.HooksConfig{Traits: member.Traits{Draining: true}}
+					first := startMember(t, cluster, draining)
+					eventually(t, "the first member leads", first.hooks.Leading)
+					link := cluster.NewLink(t)
+					successor := startMember(t, cluster, draining, kgo.Dialer(link.Dial))
+					time.Sleep(5 * time.Second)
+					owner := startMember(t, cluster, member.HooksConfig{}, kgo.Dialer(link.Dial))
+					time.Sleep(5 * time.Second)
+					faulty := growTopic(t, cluster, link, fault)
+					first.hooks.Replan("test")
+					eventually(t, "one member has 6 partitions", func() bool { return partitionsOf(owner) == 6 })
+					time.Sleep(5 * time.Second)
 
-				faulty.Store(true)
-				before := len(owner.all(member.EventAssigned))
-				first.close()
-				eventually(t, "another member leads", func() bool { return successor.hooks.Leading() || owner.hooks.Leading() })
-				if !successor.hooks.Leading() {
-					t.Fatal("got the owner as the leader, want the member with the stale cache")
-				}
-				time.Sleep(8 * time.Second)
-				faulty.Store(false)
-				time.Sleep(time.Minute)
-				if rebalances := len(owner.all(member.EventAssigned)) - before; rebalances != 1 || partitionsOf(owner) != 6 {
-					t.Errorf("got %d partitions after %d rebalances, want 6 after 1", partitionsOf(owner), rebalances)
-				}
-			})
+					faulty.Store(true)
+					before := len(owner.all(member.EventAssigned))
+					first.close()
+					eventually(t, "another member leads", func() bool { return successor.hooks.Leading() || owner.hooks.Leading() })
+					elected = successor.hooks.Leading()
+					time.Sleep(8 * time.Second)
+					faulty.Store(false)
+					time.Sleep(time.Minute)
+					if rebalances := len(owner.all(member.EventAssigned)) - before; rebalances != 1 || partitionsOf(owner) != 6 {
+						t.Errorf("got %d partitions after %d rebalances, want 6 after 1", partitionsOf(owner), rebalances)
+					}
+				})
+			}
 		})
 	}
 }

@@ -73,7 +73,7 @@ func (o *outages) track(ctx context.Context, network, address string, dial func(
 		}
 		return nil, err
 	}
-	tracked := &trackedConn{conn, address, o}
+	tracked := &trackedConn{&oneLeaderConn{Conn: conn}, address, o}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.conns == nil {
