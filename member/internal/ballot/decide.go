@@ -14,9 +14,10 @@ type Voter struct {
 	memberbytes.Candidacy
 }
 
-// maxAhead is how far a term number, which is a time in milliseconds, may be ahead of the local clock.
-// Later numbers are ignored, so that one faulty member cannot exhaust them.
-const maxAhead = 10 * 365 * 24 * time.Hour
+// maxNumber is the highest plausible term number: as a time in milliseconds, it is after the year 30000. Higher
+// numbers are ignored, so that one faulty member cannot exhaust them. The limit does not depend on the local
+// clock, which may have been reset.
+const maxNumber = 1 << 50
 
 // Decide returns who leads from now on. Each member must appear once.
 //
@@ -36,7 +37,7 @@ func Decide(members []Voter, now time.Time) memberbytes.Verdict {
 	var last memberbytes.Ballot
 	for i := range members {
 		m := &members[i]
-		if m.Last.Number > now.Add(maxAhead).UnixMilli() {
+		if m.Last.Number > maxNumber {
 			m.Last, m.Holds = memberbytes.Ballot{}, false
 		}
 		if m.Last.Number > last.Number {

@@ -124,3 +124,14 @@ func TestARepeatedWinExceedsTermsThatNoMemberRemembers(t *testing.T) {
 		t.Errorf("got %+v and then %+v, want c and then b with a higher number", between.Ballot, again.Ballot)
 	}
 }
+
+func TestAGroupLeaderWithAResetClockKeepsTheHolderAndTheNumbers(t *testing.T) {
+	term := memberbytes.Ballot{Number: time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli(), Leader: "b"}
+	a, b, reset := willing("a", 0, term), holding(willing("b", 0, term)), time.Unix(0, 0)
+	if got := Decide([]Voter{a, b}, reset).Ballot; got != term {
+		t.Errorf("got %+v, want the current term %+v", got, term)
+	}
+	if got := Decide([]Voter{a}, reset).Number; got <= term.Number {
+		t.Errorf("got the number %d for the next term, want more than %d", got, term.Number)
+	}
+}
