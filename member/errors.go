@@ -36,7 +36,9 @@ var (
 	ErrLeaderless = classic.ErrLeaderless
 
 	// ErrLeaseExpired means that the coordinator has not acknowledged a heartbeat
-	// for so long that it may be about to evict the member.
+	// for so long that it may be about to evict the member. The lease also ends if
+	// the host is suspended or its clock is set forward. The error then says so,
+	// and wraps ErrLeaseExpired.
 	ErrLeaseExpired = lease.ErrExpired
 
 	// ErrLost means that the coordinator evicted the member, or the client dropped

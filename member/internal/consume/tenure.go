@@ -102,7 +102,7 @@ func (r *Run) endTenure(p *partition, t *tenure) {
 	cause, live := ErrRevoked, t.ctx.Err() == nil
 	switch ended := context.Cause(t.ctx); {
 	case !live && (ended == nil || errors.Is(ended, lease.ErrExpired)): // Err reads the clock before the cause is set
-		cause = fmt.Errorf("%w: %w", lease.ErrLost, lease.ErrExpired)
+		cause = fmt.Errorf("%w: %w", lease.ErrLost, cmp.Or(ended, lease.ErrExpired))
 	case errors.Is(ended, lease.ErrLost):
 		cause = ended
 	case errors.Is(ended, ErrStalled): // Start succeeded although the watchdog had canceled it

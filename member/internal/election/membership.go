@@ -29,10 +29,7 @@ func (m *membership) err() error {
 	if m.ctx.Err() != nil {
 		return context.Cause(m.ctx)
 	}
-	if m.lease.Expired(time.Now()) {
-		return lease.ErrExpired
-	}
-	return nil
+	return m.lease.Err(time.Now())
 }
 
 // renewMembershipLocked renews the current membership, or starts one if that has ended.

@@ -105,10 +105,7 @@ func (t *Term) Err() error {
 	if t.ctx.Err() != nil {
 		return context.Cause(t.ctx)
 	}
-	if t.binding.Lease.Expired(time.Now()) {
-		return lease.ErrExpired // the keeper is about to cancel the term
-	}
-	return nil
+	return t.binding.Lease.Err(time.Now()) // the keeper may not have canceled the term yet
 }
 
 // Begun reports whether Begin has started t.

@@ -157,7 +157,7 @@ func (k *Keeper) Run(ctx context.Context, s kgox.Settings) {
 // heartbeat sends one heartbeat for l and applies the result. It returns when a valid lease expires.
 func (k *Keeper) heartbeat(ctx context.Context, l *Lease, suspended bool, timeout time.Duration) {
 	if !suspended && l.Expired(time.Now()) {
-		k.Suspend(l, ErrExpired)
+		k.Suspend(l, l.Err(time.Now()))
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)

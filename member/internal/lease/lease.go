@@ -24,6 +24,16 @@ type RebalancingIn int32
 func (RebalancingIn) Error() string { return ErrRebalancing.Error() }
 func (RebalancingIn) Unwrap() error { return ErrRebalancing }
 
+// errClockStep is ErrExpired for a lease that only the wall clock ended.
+var errClockStep error = clockStepError{}
+
+type clockStepError struct{}
+
+func (clockStepError) Unwrap() error { return ErrExpired }
+func (clockStepError) Error() string {
+	return "the lease ended early, because this host's clock was set forward or the host was suspended"
+}
+
 // Accepted reports whether a heartbeat's result shows that the member is in the group.
 func Accepted(result error) bool { return result == nil || errors.Is(result, ErrRebalancing) }
 
@@ -53,7 +63,7 @@ type Lease struct {
 	stable             time.Time // when the last request was sent that found no rebalance in progress
 	generation         int32     // the latest in which a heartbeat was accepted during a rebalance
 	generationAt       time.Time // when the last such heartbeat was sent
-	expired            bool      // Expired has returned true
+	ended              error     // what Err has returned
 }
 
 // New returns a lease that counts from a time at which the member was in a stable group.
@@ -143,7 +153,7 @@ func (l *Lease) synced(sent time.Time) {
 func (l *Lease) restart(sent time.Time, result error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.acknowledged, l.expired = sent, false
+	l.acknowledged, l.ended = sent, nil
 	if result == nil {
 		l.stable = sent
 	}
@@ -155,25 +165,35 @@ func (l *Lease) restart(sent time.Time, result error) {
 func (l *Lease) Left(now time.Time) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.leftLocked(now)
+	monotonic, wall := l.leftLocked(now)
+	return min(monotonic, wall)
 }
 
-func (l *Lease) leftLocked(now time.Time) time.Duration {
+func (l *Lease) leftLocked(now time.Time) (monotonic, wall time.Duration) {
 	end := l.acknowledged.Add(l.session)
 	if r := l.stable.Add(l.rebalance); r.Before(end) {
 		end = r
 	}
 	end = end.Add(-l.marginLocked())
-	return min(end.Sub(now), end.Round(0).Sub(now.Round(0)))
+	return end.Sub(now), end.Round(0).Sub(now.Round(0))
 }
 
 // Expired reports whether the lease has expired. Once it has returned true, a late response cannot
 // renew the lease, because work may have stopped and a successor may have started.
-func (l *Lease) Expired(now time.Time) bool {
+func (l *Lease) Expired(now time.Time) bool { return l.Err(now) != nil }
+
+// Err is Expired with the cause, which is or wraps ErrExpired.
+func (l *Lease) Err(now time.Time) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.expired = l.expired || l.leftLocked(now) <= 0
-	return l.expired
+	switch monotonic, wall := l.leftLocked(now); {
+	case l.ended != nil || min(monotonic, wall) > 0:
+	case monotonic > l.marginLocked(): // the two clocks always differ slightly
+		l.ended = errClockStep
+	default:
+		l.ended = ErrExpired
+	}
+	return l.ended
 }
 
 // Context returns ctx with an Err method that reads the clock. A process that was suspended past the

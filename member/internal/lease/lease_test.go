@@ -6,9 +6,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-	"unsafe"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/testutil/clocktest"
 )
 
 // tenSeconds gives a lease of 9 s.
@@ -44,17 +44,6 @@ func TestALeaseThatExpiredUnnoticedIsNotRenewed(t *testing.T) {
 	})
 }
 
-// withWallClock shifts only the wall clock reading of at. The monotonic one is the second word of a time.Time.
-func withWallClock(t *testing.T, at time.Time, shift time.Duration) time.Time {
-	t.Helper()
-	shifted := at.Add(shift)
-	(*[2]int64)(unsafe.Pointer(&shifted))[1] -= int64(shift)
-	if monotonic, wall := shifted.Sub(at), shifted.Round(0).Sub(at.Round(0)); monotonic != 0 || wall != shift {
-		t.Fatalf("got shifts of %s and %s, want 0s and %s; the layout of time.Time has changed", monotonic, wall, shift)
-	}
-	return shifted
-}
-
 // The monotonic clock stops while a machine is suspended, and the wall clock can be set.
 func TestALeaseExpiresByTheEarlierOfTwoClocks(t *testing.T) {
 	now := time.Now()
@@ -64,13 +53,13 @@ func TestALeaseExpiresByTheEarlierOfTwoClocks(t *testing.T) {
 		want time.Duration
 	}{
 		"both clocks advance":    {now.Add(3 * time.Second), 6 * time.Second},
-		"machine suspended":      {withWallClock(t, now.Add(time.Second), 20*time.Second), -12 * time.Second},
-		"wall clock set back":    {withWallClock(t, now.Add(3*time.Second), -time.Hour), 6 * time.Second},
-		"wall clock set forward": {withWallClock(t, now, time.Hour), 9*time.Second - time.Hour},
+		"machine suspended":      {clocktest.Step(t, now.Add(time.Second), 20*time.Second), -12 * time.Second},
+		"wall clock set back":    {clocktest.Step(t, now.Add(3*time.Second), -time.Hour), 6 * time.Second},
+		"wall clock set forward": {clocktest.Step(t, now, time.Hour), 9*time.Second - time.Hour},
 	} {
 		t.Run(name, func(t *testing.T) { wantLeft(t, l, c.at, c.want) })
 	}
-	if forward, back := l.Expired(withWallClock(t, now, time.Minute)), l.Expired(now); !forward || !back {
+	if forward, back := l.Expired(clocktest.Step(t, now, time.Minute)), l.Expired(now); !forward || !back {
 		t.Errorf("got Expired %t after setting the clock forward, and %t after setting it back; want true for both", forward, back)
 	}
 }
@@ -138,5 +127,24 @@ func TestATrailExtendsOnlyALeaseThatNeverExpired(t *testing.T) {
 				t.Errorf("%s: the lease counts from %s, want %s", name, got, c.want)
 			}
 		})
+	}
+}
+
+func TestAClockStepIsNotBlamedOnTheCoordinator(t *testing.T) {
+	for name, c := range map[string]struct {
+		passed, step time.Duration
+		want         error
+	}{
+		"small step forward":      {time.Second, time.Second, nil},
+		"large step forward":      {time.Second, time.Minute, errClockStep},
+		"no heartbeat":            {9 * time.Second, 0, ErrExpired},
+		"no heartbeat, and drift": {9*time.Second - time.Millisecond, time.Millisecond, ErrExpired},
+		"no heartbeat, step back": {9 * time.Second, -time.Hour, ErrExpired},
+	} {
+		now := time.Now()
+		got := New(tenSeconds, now).Err(clocktest.Step(t, now.Add(c.passed), c.step))
+		if got != c.want || got != nil && !errors.Is(got, ErrExpired) {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
 	}
 }
