@@ -29,8 +29,9 @@ type partition struct {
 	id topicPartition
 	lane
 
-	retries *retry.Topic // nil unless this is a retry topic
-	markers bool         // the handler also gets transaction markers
+	retries  *retry.Topic   // nil unless this is a retry topic
+	arrivals retry.Arrivals // with retries; used only by the poll loop
+	markers  bool           // the handler also gets transaction markers
 
 	wake chan struct{} // capacity 1: the worker has something to check
 	over chan struct{} // closed when the phase is no longer open

@@ -116,25 +116,29 @@ func (p *partition) next(limits batching) []*kgo.Record {
 	return records
 }
 
-// dueLocked returns the records before the first retry that is not due. If that leaves none, the queue waits for it.
+// dueLocked takes the oldest records of the queue, and returns those before the first retry that is not due. If
+// that leaves none, the queue waits for it. A wait counts from the fetch, so setting the clock does not change it.
 func (p *partition) dueLocked(records []*kgo.Record) []*kgo.Record {
 	if p.retries == nil {
 		return records
 	}
-	now := time.Now()
-	for i, r := range records {
-		if wait := p.retries.Until(r, now); wait > 0 {
-			if i == 0 {
-				p.queue.waitUntil(now.Add(wait))
+	now, n := time.Now(), 0
+	for _, b := range p.queue.batches {
+		for _, r := range b.records {
+			if n == len(records) {
+				return records
 			}
-			return records[:i]
+			if due := b.queued.Add(max(p.retries.Until(r, b.queued), 0)); due.After(now) {
+				if n == 0 {
+					p.queue.waitUntil(due)
+				}
+				return records[:n]
+			}
+			n++
 		}
 	}
 	return records
 }
-
-// clockInterval is how often a waiting worker reads the wall clock, which may be set meanwhile.
-const clockInterval = time.Minute
 
 // errNotDue tells the watchdog that a worker waits until a record is due.
 var errNotDue = errors.New("the record is not due")
@@ -151,7 +155,7 @@ func (p *partition) untilDue() (due <-chan time.Time, over func()) {
 	if at.IsZero() {
 		return nil, func() {}
 	}
-	return time.After(min(time.Until(at), clockInterval)), p.waitFor(errNotDue)
+	return time.After(time.Until(at)), p.waitFor(errNotDue)
 }
 
 // handled removes the oldest n records from the queue, and reports whether fetching may resume.

@@ -4,13 +4,15 @@ import (
 	"context"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/internal/testutil/clocktest"
 	"github.com/groupkit/groupkit/member/internal/buffer"
+	"github.com/groupkit/groupkit/member/internal/retry"
 )
 
 // polled returns the records from one offset up to, but not including, another.
@@ -105,21 +107,6 @@ func TestRecordOverheadAndHeadersCountTowardTheBuffer(t *testing.T) {
 	}
 }
 
-// The wall clock may be set while a retry waits.
-func TestAWaitingWorkerRereadsTheClock(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		for wait, want := range map[time.Duration]time.Duration{time.Second: time.Second, 5 * time.Hour: time.Minute} {
-			q, began := newQueue(1<<40), time.Now()
-			q.queue.dueAt = began.Add(wait)
-			due, over := q.untilDue()
-			<-due
-			if over(); time.Since(began) != want {
-				t.Errorf("due in %s: slept for %s, want %s", wait, time.Since(began), want)
-			}
-		}
-	})
-}
-
 func TestHandlingAllocatesNothingPerRecord(t *testing.T) {
 	handle := func(ctx context.Context, records []*kgo.Record) error {
 		return Each(ctx, records, func(context.Context, *kgo.Record) error { return nil })
@@ -139,5 +126,21 @@ func TestHandlingAllocatesNothingPerRecord(t *testing.T) {
 	}
 	if few, many := allocations(10), allocations(10_000); few != many || few > 10 {
 		t.Errorf("got %v allocations for 10 records and %v for 10,000, want the same number, at most 10", few, many)
+	}
+}
+
+func TestSettingTheClockDoesNotChangeTheWaitOfARetry(t *testing.T) {
+	const delay = 12 * time.Hour
+	for _, step := range []time.Duration{-10 * time.Minute, 10 * time.Minute} {
+		q, f := newQueue(1<<20), polled(0, 1)
+		q.retries = new(retry.Topic)
+		fetched := clocktest.Step(t, time.Now(), -step)
+		f.Records[0].Headers = memberbytes.Retry{Due: fetched.Add(delay).UnixMilli()}.Headers()
+		q.push(f)
+		q.queue.oldest().queued = fetched
+		records := q.next(batching{})
+		if wait := q.queue.takeDue().Sub(fetched); len(records) > 0 || wait.Round(time.Second) != delay {
+			t.Errorf("after a step of %s: got %d records and a wait of %s, want none and %s", step, len(records), wait, delay)
+		}
 	}
 }

@@ -75,7 +75,7 @@ func (r *Run) dispatch(fetches kgo.Fetches, queued func()) buffer.Load {
 					retry.RestoreReplayed(polled.Records)
 				}
 				if p != nil && p.retries != nil {
-					p.retries.Restore(polled.Records)
+					p.retries.Restore(polled, &p.arrivals)
 				}
 				if p != nil && p.add(*polled, response) {
 					if full == nil {

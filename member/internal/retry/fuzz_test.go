@@ -38,7 +38,7 @@ func FuzzRetryRecord(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, key string, value []byte, written int64) {
 		r := &kgo.Record{Topic: topic.Name, Partition: 1, Timestamp: time.UnixMilli(written), Headers: append(valid.Headers(), kgo.RecordHeader{Key: key, Value: value})}
-		topic.Restore([]*kgo.Record{r})
+		topic.Restore(&kgo.FetchPartition{Records: []*kgo.Record{r}}, new(Arrivals))
 		if restored := r.Topic == "orders" && r.Partition < 0; !restored && (r.Topic != topic.Name || r.Partition != 1) {
 			t.Errorf("got %s[%d], want it unchanged or a negative partition of orders", r.Topic, r.Partition)
 		}

@@ -31,7 +31,7 @@ func replayOf(to string) memberbytes.Replay {
 func retried(r *kgo.Record, in *Topic, partition int32) *kgo.Record {
 	r = retryRecord(r, *in, "bad")
 	r.Partition, r.Offset, r.Timestamp = partition, 7, time.Now()
-	in.Restore([]*kgo.Record{r})
+	in.Restore(&kgo.FetchPartition{Records: []*kgo.Record{r}}, new(Arrivals))
 	return r
 }
 
@@ -128,7 +128,7 @@ func TestTheWaitOfARecord(t *testing.T) {
 			if c.logAppendTime {
 				r.Attrs = kgo.NewRecordAttrs(kgo.RecordAttrsOpts{TimestampType: 1})
 			}
-			if topic.Restore([]*kgo.Record{r}); topic.Until(r, now) != c.want {
+			if topic.Restore(&kgo.FetchPartition{Records: []*kgo.Record{r}}, new(Arrivals)); topic.Until(r, now) != c.want {
 				t.Errorf("%s: got %s, want %s", name, topic.Until(r, now), c.want)
 			}
 		}
@@ -138,6 +138,26 @@ func TestTheWaitOfARecord(t *testing.T) {
 		}
 		if got := topic.Until(&kgo.Record{}, now); got != 0 {
 			t.Errorf("without headers: got %s, want 0", got)
+		}
+	})
+}
+
+// The buffer holds one record at a time, and the writer's clock is ahead.
+func TestDelaysDoNotAddUpInABacklog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const delay = 10 * time.Second
+		topic, written := twoDelays().Lookup(first), time.Now().Add(3*time.Hour)
+		var known Arrivals
+		for _, fetch := range []struct {
+			offset, end int64
+			want        time.Duration
+		}{{0, 3, delay}, {1, 3, 0}, {2, 4, 0}, {3, 9, delay}, {4, 5, delay}} { // the last is after a truncation
+			r := &kgo.Record{Offset: fetch.offset, Timestamp: written, Headers: memberbytes.Retry{Topic: "t", Due: written.Add(delay).UnixMilli()}.Headers()}
+			topic.Restore(&kgo.FetchPartition{HighWatermark: fetch.end, Records: []*kgo.Record{r}}, &known)
+			if got := topic.Until(r, time.Now()); got != fetch.want {
+				t.Errorf("offset %d: got a wait of %s, want %s", r.Offset, got, fetch.want)
+			}
+			time.Sleep(fetch.want)
 		}
 	})
 }
@@ -182,7 +202,7 @@ func TestRestoreAndOrigin(t *testing.T) {
 		r := &kgo.Record{Topic: c.topic, Partition: 1, Offset: 7, Timestamp: time.UnixMilli(9), Headers: c.headers}
 		switch c.topic {
 		case first:
-			twoDelays().Lookup(first).Restore([]*kgo.Record{r})
+			twoDelays().Lookup(first).Restore(&kgo.FetchPartition{Records: []*kgo.Record{r}}, new(Arrivals))
 		case "g.replay":
 			RestoreReplayed([]*kgo.Record{r})
 		}

@@ -38,12 +38,23 @@ func retriesOf(r *kgo.Record) int {
 	return int(header.Attempts) - 1
 }
 
-// Restore gives records of t their original topic and timestamp. A record from a writer whose clock is
+// An Arrivals bounds when the records of one partition were written, without trusting their timestamps: before
+// the fetch that first reported a higher end offset. The zero value is ready to use.
+type Arrivals struct {
+	end  int64
+	seen time.Time
+}
+
+// Restore gives fetched records of t their original topic and timestamp. A record from a writer whose clock is
 // ahead waits only for its delay, so that it does not block the records after it.
-func (t *Topic) Restore(records []*kgo.Record) {
+func (t *Topic) Restore(fetched *kgo.FetchPartition, known *Arrivals) {
 	now := time.Now()
-	for _, r := range records {
-		if ahead := t.writtenAt(r).Sub(now); ahead > 0 {
+	for _, r := range fetched.Records {
+		if r.Offset >= known.end || fetched.HighWatermark < known.end { // or the log was truncated
+			*known = Arrivals{fetched.HighWatermark, now}
+		}
+		latest := now.Add(known.seen.Sub(now)) // on the current wall clock, which may have been set meanwhile
+		if ahead := t.writtenAt(r).Sub(latest); ahead > 0 {
 			memberbytes.BringForward(r.Headers, ahead.Milliseconds())
 		}
 		header, ok := memberbytes.ReadRetry(r.Headers)
@@ -72,10 +83,10 @@ func (t *Topic) IsForeign(r *kgo.Record) bool {
 	return header.Group != "" && header.Group != t.group
 }
 
-// Until returns the time until a record of t is due; 0 or less if it is.
-func (t *Topic) Until(r *kgo.Record, now time.Time) time.Duration {
+// Until returns how long after it was fetched a record of t is due; 0 or less if it already was.
+func (t *Topic) Until(r *kgo.Record, fetched time.Time) time.Duration {
 	due := memberbytes.DueOf(r.Headers)
-	if wait := time.UnixMilli(due).Sub(now); due >= 0 && wait <= t.delay+maxClockSkew {
+	if wait := time.UnixMilli(due).Sub(fetched); due >= 0 && wait <= t.delay+maxClockSkew {
 		return wait
 	}
 	return 0
