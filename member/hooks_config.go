@@ -214,13 +214,16 @@ func (h Hold) check() error {
 // and assignments use consumer lag. A partition's weight is then the sum of:
 //
 //   - its backlog: the number of unconsumed records that are more than 30 s
-//     old. Age counts from the record's timestamp, or from its due time in a
-//     retry topic (Config.RetryDelays);
+//     old. In a retry topic (Config.RetryDelays), age counts from the end of the
+//     delay;
 //   - a baseline that is equal for all partitions: the average number of
 //     records that a partition received in the last 30 s, but at least 10.
 //
 // While the group keeps up, there is no backlog and all partitions weigh the
 // same. The baseline keeps a small backlog from moving partitions.
+//
+// Age comes from end offsets that the leader samples every 10 s, not from record
+// timestamps. A new leader therefore sees no backlog for its first 30 s.
 type LoadPolicy struct {
 	// Every is the interval between checks. The default, 0, disables them.
 	Every time.Duration

@@ -16,6 +16,7 @@ import (
 // Uneven traffic moves nothing while the group keeps up. When both partitions of one member lag, one of them
 // moves.
 func TestPartitionsMoveByLagAndStayWithoutIt(t *testing.T) {
+	const skew = 50 * time.Minute // of the producer's clock, which must not matter
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 4)
 		cfg := member.Config{Group: "g", Topics: []string{"t"}, Client: []kgo.Opt{rareFetches}, HooksConfig: member.HooksConfig{
@@ -51,7 +52,7 @@ func TestPartitionsMoveByLagAndStayWithoutIt(t *testing.T) {
 			var all []*kgo.Record
 			for _, p := range partitions {
 				for range records {
-					all = append(all, &kgo.Record{Topic: "t", Partition: p})
+					all = append(all, &kgo.Record{Topic: "t", Partition: p, Timestamp: time.Now().Add(skew)})
 				}
 			}
 			kafka.ProduceRecords(all...)

@@ -84,6 +84,7 @@ type Group struct {
 	cfg     Config
 	events  *events.Emitter
 	planner *planner.Planner
+	lag     *replan.Lag // nil unless partitions are weighed by lag
 
 	ctx        context.Context // canceled by Retire; no term starts afterwards
 	cancel     context.CancelCauseFunc
@@ -139,6 +140,9 @@ func New(cfg Config) *Group {
 	plan.Events, plan.Panicked, plan.WeightsName = cfg.Events, cfg.Panicked, "Weights"
 	if plan.Weights == nil && cfg.ReplanOnLoad.Every > 0 {
 		plan.Weights, plan.WeightsName = g.lagWeights, "the request for the group's lag"
+		if g.lag = new(replan.Lag); cfg.Owner != nil {
+			g.lag.RetryDelay = cfg.Owner.RetryDelay
+		}
 	}
 	if cfg.Owner != nil && cfg.Owner.AutoBalance != nil {
 		plan.Measured, plan.WeightsName = g.measuredWeights, "AutoBalance"

@@ -92,6 +92,7 @@ func (g *Group) runTerm(t *term) {
 			return
 		}
 		running.Go(func() { g.watchLoad(t, s) })
+		running.Go(func() { g.sampleLag(t) })
 		running.Go(func() { g.autoBalance(t, s) })
 		if retryToken != nil {
 			running.Go(retryToken)

@@ -12,6 +12,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/planner"
 	"github.com/groupkit/groupkit/member/internal/replan"
+	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 const (
@@ -157,11 +158,19 @@ func (g *Group) watchLoad(t *term, s kgox.Settings) {
 	}
 }
 
+// sampleLag samples end offsets for lagWeights until the term ends, unless the checks are frequent enough.
+func (g *Group) sampleLag(t *term) {
+	if g.lag == nil || g.cfg.ReplanOnLoad.Every <= replan.SampleInterval {
+		return
+	}
+	for xsync.Sleep(t.Context(), replan.SampleInterval) {
+		if r := g.lastAdopted(); r != nil {
+			g.lag.Sample(t.Context(), g.channel.Load(), r.Topics())
+		}
+	}
+}
+
 // lagWeights weighs partitions by lag.
 func (g *Group) lagWeights(ctx context.Context, topics []assign.Topic) (map[string][]float64, error) {
-	lag := replan.Lag{Channel: g.channel.Load()}
-	if g.cfg.Owner != nil {
-		lag.RetryDelay = g.cfg.Owner.RetryDelay
-	}
-	return lag.Weights(ctx, topics)
+	return g.lag.Weights(ctx, g.channel.Load(), topics)
 }

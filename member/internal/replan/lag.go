@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"sync"
 	"time"
 
@@ -20,78 +19,89 @@ const (
 	// lagWindow is how long a record may wait before it counts as backlog. It is much longer than the
 	// commit interval.
 	lagWindow = 30 * time.Second
+	// SampleInterval is the precision of a record's age.
+	SampleInterval = 10 * time.Second
 	// minBaseline is the minimum weight of a partition, in records, so that a few slow records move nothing.
 	minBaseline = 10
 )
 
-// Lag weighs partitions by their backlog.
+// Lag weighs partitions by their backlog. It tells the age of records from end offsets that it has sampled,
+// because their timestamps come from other clocks. It is safe for concurrent use.
 type Lag struct {
-	Channel *channel.Channel
 	// RetryDelay returns how long records wait in a topic before they are due. It may be nil.
 	RetryDelay func(topic string) time.Duration
+
+	mu        sync.Mutex
+	histories map[kgox.TopicPartition]history
 }
 
 // A consumedLog is a group's position in a partition.
 type consumedLog struct {
 	at     int64 // the group's offset
-	recent int64 // the first offset within lagWindow
-	end    int64
+	recent int64 // all earlier offsets have been due for lagWindow
+	end    int64 // recent, plus the records that become due in one lagWindow
 }
 
-// Weights returns the weights of all partitions of the topics.
-func (l Lag) Weights(ctx context.Context, topics []assign.Topic) (map[string][]float64, error) {
-	var parts, retried []kgox.TopicPartition
-	for _, topic := range topics {
-		from := len(parts)
-		for p := range topic.Partitions {
-			parts = append(parts, kgox.TP(topic.Name, p))
+// Sample records the end offsets of the topics, and forgets all other topics. Call it every [SampleInterval].
+func (l *Lag) Sample(ctx context.Context, c *channel.Channel, topics []assign.Topic) {
+	parts := partitionsOf(topics)
+	l.record(parts, offsets(ctx, c, parts, kgox.AtEnd))
+}
+
+// record adds end offsets to the histories, and returns the logs of their partitions, without the group's offset.
+func (l *Lag) record(parts []kgox.TopicPartition, ends map[kgox.TopicPartition]int64) map[kgox.TopicPartition]*consumedLog {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := time.Now()
+	histories, logs := make(map[kgox.TopicPartition]history, len(parts)), make(map[kgox.TopicPartition]*consumedLog, len(ends))
+	for _, tp := range parts {
+		h := l.histories[tp]
+		if end, known := ends[tp]; known {
+			delay := l.delay(tp.Topic)
+			h = h.add(sample{now, end}, delay)
+			recent, received := h.window(now.Add(-delay))
+			logs[tp] = &consumedLog{recent: recent, end: recent + received}
 		}
-		if l.delay(topic.Name) > 0 {
-			retried = append(retried, parts[from:]...)
-		}
+		histories[tp] = h
 	}
+	l.histories = histories
+	return logs
+}
+
+// Weights returns the weights of all partitions of the topics. They are equal until a sample is lagWindow old.
+func (l *Lag) Weights(ctx context.Context, c *channel.Channel, topics []assign.Topic) (map[string][]float64, error) {
+	parts := partitionsOf(topics)
 	if len(parts) == 0 {
 		return nil, nil
 	}
 
-	var starts, recent, due, ends map[kgox.TopicPartition]int64
+	var starts map[kgox.TopicPartition]int64
+	var logs map[kgox.TopicPartition]*consumedLog
 	var all sync.WaitGroup
-	all.Go(func() { starts = l.offsets(ctx, parts, kgox.AtStart) })
-	all.Go(func() { ends = l.offsets(ctx, parts, kgox.AtEnd) })
-	all.Go(func() { recent = l.dueSince(ctx, parts, lagWindow) })
-	all.Go(func() { due = l.dueSince(ctx, retried, 0) })
-	commits, err := request.Commits(ctx, l.Channel, parts)
+	all.Go(func() { starts = offsets(ctx, c, parts, kgox.AtStart) })
+	all.Go(func() { logs = l.record(parts, offsets(ctx, c, parts, kgox.AtEnd)) })
+	commits, err := request.Commits(ctx, c, parts)
 	all.Wait()
 	if err != nil {
-		return nil, fmt.Errorf("cannot fetch the offsets of group %q: %w", l.Channel.Settings().Group, err)
+		return nil, fmt.Errorf("cannot fetch the offsets of group %q: %w", c.Settings().Group, err)
 	}
 
-	logs := make(map[kgox.TopicPartition]*consumedLog, len(parts))
-	for _, tp := range parts {
-		start, hasStart := starts[tp]
-		since, hasSince := recent[tp]
-		end, hasEnd := ends[tp]
-		if !hasStart || !hasSince || !hasEnd {
-			continue
+	for tp, log := range logs {
+		var known bool
+		if log.at, known = starts[tp]; !known {
+			delete(logs, tp)
 		}
-		if next, retries := due[tp]; retries && next >= 0 {
-			end = next // later records are not due yet
-		}
-		if since < 0 { // no recent record
-			since = end
-		}
-		logs[tp] = &consumedLog{at: start, recent: min(since, end), end: end}
 	}
-	startsAtEnd := kgox.PartsOf(kgox.Value[kgo.Offset](l.Channel.Client(), kgo.ConsumeStartOffset)).At == kgox.AtEnd
-	for _, c := range commits {
-		switch log := logs[c.TopicPartition]; {
+	startsAtEnd := kgox.PartsOf(kgox.Value[kgo.Offset](c.Client(), kgo.ConsumeStartOffset)).At == kgox.AtEnd
+	for _, commit := range commits {
+		switch log := logs[commit.TopicPartition]; {
 		case log == nil:
-		case c.Err != nil:
-			delete(logs, c.TopicPartition)
-		case c.Offset < 0 && startsAtEnd:
+		case commit.Err != nil:
+			delete(logs, commit.TopicPartition)
+		case commit.Offset < 0 && startsAtEnd:
 			log.at = log.end
 		default:
-			log.at = max(log.at, c.Offset)
+			log.at = max(log.at, commit.Offset)
 		}
 	}
 	if len(logs) == 0 {
@@ -100,38 +110,24 @@ func (l Lag) Weights(ctx context.Context, topics []assign.Topic) (map[string][]f
 	return weighLag(topics, logs), nil
 }
 
-func (l Lag) delay(topic string) time.Duration {
+func (l *Lag) delay(topic string) time.Duration {
 	if l.RetryDelay == nil {
 		return 0
 	}
 	return l.RetryDelay(topic)
 }
 
-func (l Lag) offsets(ctx context.Context, parts []kgox.TopicPartition, timestamp int64) map[kgox.TopicPartition]int64 {
-	return request.Offsets(ctx, l.Channel, parts, timestamp, kgox.IsolationOf(l.Channel.Client()), request.ListTimeout)
+func offsets(ctx context.Context, c *channel.Channel, parts []kgox.TopicPartition, at int64) map[kgox.TopicPartition]int64 {
+	return request.Offsets(ctx, c, parts, at, kgox.IsolationOf(c.Client()), request.ListTimeout)
 }
 
-// dueSince returns the first offset of each partition that was not yet written, or not yet due in its
-// retry topic, the given time ago. It is -1 if there is none.
-func (l Lag) dueSince(ctx context.Context, parts []kgox.TopicPartition, ago time.Duration) map[kgox.TopicPartition]int64 {
-	byDelay := make(map[time.Duration][]kgox.TopicPartition)
-	for _, tp := range parts {
-		delay := l.delay(tp.Topic)
-		byDelay[delay] = append(byDelay[delay], tp)
+func partitionsOf(topics []assign.Topic) (parts []kgox.TopicPartition) {
+	for _, topic := range topics {
+		for p := range topic.Partitions {
+			parts = append(parts, kgox.TP(topic.Name, p))
+		}
 	}
-	offsets := make(map[kgox.TopicPartition]int64, len(parts))
-	var mu sync.Mutex
-	var all sync.WaitGroup
-	for delay, parts := range byDelay {
-		all.Go(func() {
-			listed := l.offsets(ctx, parts, time.Now().Add(-ago-delay).UnixMilli())
-			mu.Lock()
-			defer mu.Unlock()
-			maps.Copy(offsets, listed)
-		})
-	}
-	all.Wait()
-	return offsets
+	return parts
 }
 
 // weighLag returns the weights. Partitions that are missing from logs count as having no backlog.
