@@ -44,6 +44,8 @@ type partition struct {
 	failing   bool
 	delayed   bool
 
+	noteAt  time.Time // of the last note, by its writer's clock
+	noted   float64   // when that note was written
 	report  report
 	since   float64 // of the first report by this writer
 	settled float64 // the average of report.cost/report.slots
@@ -55,7 +57,8 @@ type report struct {
 	writer      string  // empty if unknown
 	cost, slots float64 // cost is 0 if there is no report
 	err         float64
-	at          int64 // by the writer's clock
+	at          int64 // by the writer's clock, to order its own reports
+	noted       float64
 	limit       memberbytes.Limit
 	keyed       bool
 }
@@ -132,13 +135,20 @@ func (p *partition) addOffsets(now float64, s Sample) (changed bool) {
 
 func (p *partition) addNote(at time.Time, now, elapsed float64, s Sample) {
 	note, ok := memberbytes.ReadLoad(s.Metadata)
+	if ok && !note.At.Equal(p.noteAt) {
+		if p.noted = now; p.noteAt.IsZero() { // only the writer's clock can tell the age of the first note
+			p.noted -= max(at.Sub(note.At).Seconds(), 0)
+		}
+		p.noteAt = note.At
+	}
+	age := now - p.noted
 	if s.Committed >= 0 {
-		p.failing = note.Failing && (p.lag() > 0 || at.Sub(note.At).Seconds() <= staleNote)
+		p.failing = note.Failing && (p.lag() > 0 || age <= staleNote)
 	}
 	if !ok {
 		return
 	}
-	if age := at.Sub(note.At).Seconds(); !p.rate.Known() && age > staleNote && s.End >= 0 {
+	if !p.rate.Known() && age > staleNote && s.End >= 0 {
 		p.rate.Seed(p.lag()/age, 1) // the partition is idle or stuck, or the group was down
 	} else if !p.rate.Known() && note.Rate > 0 {
 		p.rate.Seed(note.Rate, seedExposure)
@@ -147,14 +157,14 @@ func (p *partition) addNote(at time.Time, now, elapsed float64, s Sample) {
 		return
 	}
 
-	r := report{cost: note.Cost, slots: note.Slots, err: note.Error, at: note.At.Unix(), limit: note.Limit, keyed: note.Keyed}
+	r := report{cost: note.Cost, slots: note.Slots, err: note.Error, at: note.At.Unix(), noted: p.noted, limit: note.Limit, keyed: note.Keyed}
 	if writer, _ := memberbytes.ReadFence(s.Metadata); writer == p.report.writer {
 		r.writer = p.report.writer // so that the metadata is not retained
 	} else if !note.Inherited {
 		r.writer = writer
 	}
 	if r.writer != p.report.writer || p.report.cost == 0 {
-		if p.since, p.link = now, nil; p.report.writer != "" && r.writer != "" && math.Abs(float64(r.at-p.report.at)) < 2*linkLearning {
+		if p.since, p.link = now, nil; p.report.writer != "" && r.writer != "" && r.noted-p.report.noted < 2*linkLearning {
 			p.link = &link{from: p.report, at: now}
 		}
 	}

@@ -147,3 +147,32 @@ func TestNoNoteMakesAGroupInvalid(t *testing.T) {
 		}
 	}
 }
+
+// The partitions of m0 keep up. Its notes report failures, and stop changing after two minutes.
+func TestAFailureCountsWhileItsNoteIsFreshOnAnyClock(t *testing.T) {
+	for _, skew := range []time.Duration{0, -time.Hour, time.Hour} {
+		policy := autobalance.New(time.Second)
+		for second := int64(0); second <= 600; second += 5 {
+			reading := autobalance.Reading{}
+			for n := range 8 {
+				active, skew := second, skew
+				if n%4 == 0 {
+					active = min(second, 120)
+				} else {
+					skew = 0
+				}
+				load := memberbytes.Load{At: epoch.Add(time.Duration(active)*time.Second + skew), Rate: 10, Cost: 0.01, Slots: 1, Limit: memberbytes.KnownLimit, Failing: n%4 == 0}
+				reading["t"] = append(reading["t"], autobalance.Sample{End: 10 * active, Committed: 10 * active,
+					Metadata: fmt.Sprint("m", n%4) + memberbytes.FenceNote + "1" + load.Note()})
+			}
+			policy.Observe(epoch.Add(time.Duration(second)*time.Second), reading)
+			if second != 120 && second != 600 {
+				continue
+			}
+			g, _ := policy.Weigh(fourMembers("t"), balanced)
+			if got, want := len(g.Members[0].Refused) > 0, second == 120; got != want {
+				t.Errorf("clock off by %s, after %d s: m0 refuses partitions: got %t, want %t", skew, second, got, want)
+			}
+		}
+	}
+}
