@@ -27,6 +27,7 @@ func (g *Group) autoBalance(t *term, s kgox.Settings) {
 		return
 	}
 	defer g.cfg.Owner.AutoBalance.Forget()
+	defer g.scaler.Forget()
 	ctx := t.Context()
 	var failures int
 	for interval := autobalance.Interval(0); xsync.Sleep(ctx, interval); {
@@ -47,6 +48,9 @@ func (g *Group) autoBalance(t *term, s kgox.Settings) {
 	}
 }
 
+// Scale implements member.Member.Scale.
+func (g *Group) Scale() (autobalance.Scale, bool) { return g.scaler.Scale() }
+
 // checkLoad triggers a rebalance if the policy finds that it would help.
 func (g *Group) checkLoad(t *term, s kgox.Settings) error {
 	policy, r := g.cfg.Owner.AutoBalance, g.lastAdopted()
@@ -60,6 +64,7 @@ func (g *Group) checkLoad(t *term, s kgox.Settings) error {
 	if !settled {
 		return nil
 	}
+	g.scaler.Update(policy, group)
 	proposal, oversized := policy.Check(group)
 	for _, p := range oversized {
 		t.Emit(events.Event{Kind: events.HotPartition, Topic: p.Topic, Partition: p.Partition,

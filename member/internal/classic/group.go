@@ -85,6 +85,7 @@ type Group struct {
 	events  *events.Emitter
 	planner *planner.Planner
 	lag     *replan.Lag // nil unless partitions are weighed by lag
+	scaler  autobalance.Scaler
 
 	ctx        context.Context // canceled by Retire; no term starts afterwards
 	cancel     context.CancelCauseFunc
