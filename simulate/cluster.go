@@ -39,9 +39,13 @@ type Cluster struct {
 	versions     map[int16][]byte               // kfake's ApiVersions responses, by request version
 	fences       map[string]member.FencingToken // the latest fencing token of each group
 	onlyClassic  bool                           // all groups are classic consumer groups, so fencing tokens are generations
-	scrambles    bool                           // see Scramble
-	converted    []time.Time                    // see conversions
-	joined       map[string]time.Time           // by host, when its last JoinGroup arrived
+
+	// tokensPerHost is for elections with wrong clocks, whose tokens fall if no member knows the last term.
+	tokensPerHost bool
+
+	scrambles bool                 // see Scramble
+	converted []time.Time          // see conversions
+	joined    map[string]time.Time // by host, when its last JoinGroup arrived
 
 	produced atomic.Int64 // number of records written by Produce
 
@@ -134,7 +138,7 @@ func (c *Cluster) send(kind byte, token int32, body []byte) (wrote bool) {
 			delete(c.waiting, token)
 		}
 	case result.next >= 0:
-		c.timer.Reset(time.Until(time.UnixMilli(result.next)))
+		c.timer.Reset(time.UnixMilli(result.next).Sub(trueNow()))
 	}
 	return result.wrote
 }
@@ -198,11 +202,15 @@ func (c *Cluster) allHosts() []*Host {
 }
 
 // checkFence checks that a new term has a higher fencing token than all earlier terms.
-func (c *Cluster) checkFence(fence member.FencingToken) {
+func (c *Cluster) checkFence(host string, fence member.FencingToken) {
+	scope := fence.Group
+	if c.tokensPerHost {
+		scope += " on " + host
+	}
 	c.mu.Lock()
-	newest := c.fences[fence.Group]
+	newest := c.fences[scope]
 	if fence.Compare(newest) > 0 {
-		c.fences[fence.Group] = fence
+		c.fences[scope] = fence
 	}
 	c.mu.Unlock()
 	if fence.Compare(newest) <= 0 && fence != newest { // Lead is called again if it returns

@@ -103,7 +103,7 @@ func (j *jvm) send(kind byte, token int32, body []byte, respond func(token int32
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	message := binary.BigEndian.AppendUint32(make([]byte, 0, 17+len(body)), uint32(13+len(body)))
-	message = binary.BigEndian.AppendUint64(append(message, kind), uint64(time.Now().UnixMilli()))
+	message = binary.BigEndian.AppendUint64(append(message, kind), uint64(trueNow().UnixMilli()))
 	message = append(binary.BigEndian.AppendUint32(message, uint32(token)), body...)
 	if _, err := j.in.Write(message); err != nil {
 		return effect{}, fmt.Errorf("the coordinator JVM has exited; see its output: %w", err)

@@ -148,6 +148,7 @@ func (h *Host) Hook(cfg member.HooksConfig, opts ...kgo.Opt) *Hooked {
 		h.c.t.Fatalf("%s: %v", h.Name, err)
 	}
 	h.c.t.Cleanup(func() {
+		defer h.useClock()()
 		k.Close()
 		k.Client.Close()
 	})
@@ -155,6 +156,7 @@ func (h *Host) Hook(cfg member.HooksConfig, opts ...kgo.Opt) *Hooked {
 }
 
 func (h *Host) closed(shut func(context.Context) error) {
+	defer h.useClock()()
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
 	if err := shut(ctx); err != nil {
@@ -170,7 +172,7 @@ func (h *Host) leads(lead func(context.Context, member.Term) error) func(context
 		}
 		alive, _ := h.whileAlive(ctx) // canceled with the term, which may outlast this call
 		h.c.terms.begin(alive, "group "+term.Group, h.Name)
-		h.c.checkFence(term.FencingToken())
+		h.c.checkFence(h.Name, term.FencingToken())
 		if token := term.FencingToken().Number; h.c.onlyClassic && token != int64(term.Generation) {
 			h.c.t.Errorf("the term of generation %d has the fencing token %d, want the generation", term.Generation, token)
 		}

@@ -24,8 +24,9 @@ const (
 type Host struct {
 	*greynet.Link
 	Name     string
-	rejected greynet.Gate // see RejectWrites
-	joins    greynet.Gate // see DelayJoins
+	rejected greynet.Gate  // see RejectWrites
+	joins    greynet.Gate  // see DelayJoins
+	skew     time.Duration // how far its wall clock is ahead; see useClock
 	c        *Cluster
 	alive    context.Context // canceled by Kill
 	kill     context.CancelFunc

@@ -16,7 +16,7 @@ import (
 
 // defaultFaults is FAULTS if it is not set. The top of walks.sh describes each name.
 const defaultFaults = "cut,early,late,load,lost,reject,move,slow,mixed,freeze,grow,reconfigure,followers,crashloop," +
-	"delete,latency,bandwidth,busy,overload,drop,rst"
+	"delete,latency,bandwidth,busy,overload,drop,rst,clock"
 
 // hostFaults hit the network of one process for d.
 var hostFaults = map[string]func(h *Host, d time.Duration){
@@ -46,13 +46,19 @@ type selection struct {
 	static    bool // some members have an instance id, and restart
 	topics    bool // members differ in their topics, and a restart may change them
 	traits    bool // the same for traits
+	clocks    bool // processes and producers have wrong wall clocks, and those of processes are set while they run
 	observers bool // some processes of an election are not candidates
 }
 
 func selectFaults(names string, seed uint64, load workload) (selection, error) {
 	s := selection{episodes: []func(*randomRun){(*randomRun).checkLiveness}}
+	s.clocks = slices.Contains(strings.Split(names, ","), "clock") && seed%5 < 2
 	for name := range strings.SplitSeq(names, ",") {
 		switch name {
+		case "clock":
+			if s.clocks {
+				s.faults = append(s.faults, name)
+			}
 		case "mixed":
 			s.mixed = seed%2 == 0 // the other runs have more rebalances
 		case "reset":
@@ -75,7 +81,7 @@ func selectFaults(names string, seed uint64, load workload) (selection, error) {
 		case "grow":
 			s.episodes = append(s.episodes, (*randomRun).growTopic)
 		case "delete":
-			if load.partitions {
+			if load.partitions && !s.clocks { // after a deletion, only clocks keep tokens increasing
 				s.episodes = append(s.episodes, (*randomRun).deleteGroup)
 			}
 		case "followers":
@@ -121,6 +127,9 @@ func (w *randomRun) fault(h *Host) {
 			d *= greyStretch
 		}
 	}
+	if kind == "clock" {
+		inject = func(h *Host, _ time.Duration) { w.setClock(h) }
+	}
 	if w.spared != nil && (inject == nil || h == w.spared.host) {
 		return
 	}
@@ -132,6 +141,17 @@ func (w *randomRun) fault(h *Host) {
 		inject(h, d)
 	}
 	w.count(h)
+}
+
+// drawSkew returns the error of a wall clock. Virtual time begins in the year 2000.
+func (w *randomRun) drawSkew() time.Duration {
+	sizes := []time.Duration{0, time.Second, w.session, 10 * time.Minute, 3 * time.Hour, 25 * 365 * 24 * time.Hour}
+	return sizes[w.roll(len(sizes))] * time.Duration(1-2*w.roll(2))
+}
+
+func (w *randomRun) setClock(h *Host) {
+	h.skew = w.drawSkew()
+	w.t.Logf("the clock of %s is off by %s", h.Name, h.skew)
 }
 
 // count counts a fault of a host, or a cluster fault that w.health has already recorded.

@@ -115,7 +115,16 @@ func (w *randomRun) start(config processConfig) *runProcess {
 	p := &runProcess{processConfig: config, host: w.c.Host(fmt.Sprint("p", w.started)), controls: newControls()}
 	w.t.Logf("%s starts: %s", p.host.Name, config)
 	w.health.started(p)
+	if w.clocks {
+		w.setClock(p.host)
+	}
+	defer p.host.useClock()()
 	map[string]func(*runProcess){"Elect": w.elect, "Run": w.run, "Hooks": w.hook}[w.kind](p)
+	leading := p.leading
+	p.leading = func() bool {
+		defer p.host.useClock()()
+		return leading()
+	}
 	w.processes = append(w.processes, p)
 	return p
 }
@@ -137,6 +146,7 @@ func (w *randomRun) remove(p *runProcess) (shutDown func()) {
 	return func() {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
+		defer p.host.useClock()()
 		_ = p.close(ctx)
 	}
 }

@@ -146,6 +146,7 @@ func TestRandomizedRun(t *testing.T) {
 	simulate(t, setup, func(t *T, c *Cluster) {
 		from := realTime()
 		c.onlyClassic = !selected.mixed && load.kind != "Elect"
+		c.tokensPerHost = selected.clocks && load.kind == "Elect"
 		w = &randomRun{
 			pace: pace, t: t, c: c, workload: load, selection: selected, health: newLeaderHealth(c, pace),
 			random: rand.New(rand.NewPCG(*seed, 0)), styles: rand.New(rand.NewPCG(*seed, 2)),
@@ -196,6 +197,9 @@ func (w *randomRun) report(took time.Duration) {
 	if w.resets {
 		parts = append(parts, fmt.Sprintf("%d resets that moved %d offsets", w.reset, w.c.ledger.resets))
 	}
+	if w.clocks {
+		parts = append(parts, "wrong clocks")
+	}
 	if w.deleted > 0 {
 		parts = append(parts, fmt.Sprintf("%d deletions of the group", w.deleted))
 	}
@@ -240,6 +244,9 @@ func (w *randomRun) execute() {
 
 // produce writes records to a topic until stop is called, if the run consumes.
 func (w *randomRun) produce(topic string) (stop func()) {
+	if w.clocks {
+		defer swapSkew(swapSkew(new(w.drawSkew()))) // of the producer
+	}
 	switch {
 	case w.kind != "Run":
 		return func() {}

@@ -2,7 +2,10 @@
 
 package simulate
 
-import _ "unsafe"
+import (
+	"time"
+	_ "unsafe"
+)
 
 // randomState is the source of all randomness in a synctest bubble, in the runtime that seeded.sh builds.
 //
@@ -10,3 +13,8 @@ import _ "unsafe"
 var randomState uint64
 
 func seedRuntime(seed uint64) { randomState = seed }
+
+// swapSkew sets the error of the calling goroutine's wall clock, and returns the previous one. nil is none.
+//
+//go:linkname swapSkew runtime.simSwapSkew
+func swapSkew(*time.Duration) *time.Duration

@@ -9,7 +9,7 @@ if [ -e "$folder/overlay.json" ]; then
   echo "$folder/overlay.json"
   exit
 fi
-rm -rf "$folder" && mkdir -p "$folder"/{runtime,context}
+rm -rf "$folder" && mkdir -p "$folder"/{runtime,context,time}
 
 # edit FILE OLD NEW replaces the only occurrence of OLD.
 edit() {
@@ -57,6 +57,17 @@ edit runtime/runtime2.go 'isIdleInSynctest = [len(waitReasonStrings)]bool{' 'isI
 	waitReasonSyncMutexLock:    true,
 	waitReasonSyncRWMutexLock:  true,
 	waitReasonSyncRWMutexRLock: true,'
+# A goroutine inherits a wall clock, which may be wrong; see clock.go. The monotonic clock is always right.
+edit runtime/runtime2.go 'bubble  *synctestBubble' 'bubble  *synctestBubble; simSkew *int64'
+edit runtime/proc.go 'newg.bubble = callergp.bubble' 'newg.bubble, newg.simSkew = callergp.bubble, callergp.simSkew'
+edit runtime/time.go 'return sec, nsec, 0' 'if skew := getg().simSkew; skew != nil {
+			sec, nsec = (bubble.now+*skew)/1e9, int32((bubble.now+*skew)%1e9)
+		}
+		return sec, nsec, bubble.now'
+edit time/sleep.go 'return newTimer(when(d), 0, goFunc, f, nil)' 'skew := simSwapSkew(nil)
+	simSwapSkew(skew)
+	return newTimer(when(d), 0, goFunc, func() { simSwapSkew(skew); f() }, nil)'
+printf '\n//go:linkname simSwapSkew runtime.simSwapSkew\nfunc simSwapSkew(*int64) *int64\n' >>"$folder/time/sleep.go"
 # For speed: most goroutines outgrow their initial stack, and without a collector the runtime does not
 # adapt that size.
 edit runtime/stack.go 'startingStackSize uint32 = fixedStack' 'startingStackSize uint32 = 16 * fixedStack'
@@ -69,6 +80,14 @@ cat >>"$folder/runtime/rand.go" <<'END'
 //
 //go:linkname simState
 var simState uint64
+
+// simSwapSkew sets the error of the goroutine's wall clock, in nanoseconds, and returns the previous one.
+//
+//go:linkname simSwapSkew
+func simSwapSkew(skew *int64) (previous *int64) {
+	previous, getg().simSkew = getg().simSkew, skew
+	return previous
+}
 
 // simChannels is how many channels were made.
 var simChannels uintptr

@@ -26,6 +26,9 @@
 #              bandwidth         its bandwidth is limited
 #              busy, overload    a broker takes up to 4 s per request, for one process or for all
 #              drop, rst         some of its connections are dropped silently, or reset
+#            and, if the seed ends in 0, 1, 5 or 6:
+#              clock             processes and producers have wall clocks that are up to 25 years off, and a
+#                                process's clock is set while it runs. It excludes delete.
 #   TIMEOUTS short: sessions of 10 s (the default); usual: sessions of 45 s and default heartbeat
 #            intervals, with proportionally longer and rarer faults
 #   EVENTS   log every event
