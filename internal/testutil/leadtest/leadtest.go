@@ -4,17 +4,13 @@ package leadtest
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/groupkit/groupkit/member"
 )
 
 // patience bounds each wait. A passing test never reaches it.
@@ -56,26 +52,36 @@ var Contract = map[string]func(*Group){
 	},
 }
 
+// A Config describes a member to start. The caller adapts it, because internal packages must not import member.
+type Config struct {
+	Client   []kgo.Opt
+	Lead     func(ctx context.Context, token int64) error
+	Assigned func(generation int32)
+}
+
+// A Member is a member.Member.
+type Member interface {
+	Replan(reason string)
+	Leading() bool
+	Close(context.Context) error
+}
+
 // A Group fails its test if terms overlap, or if their fencing tokens do not increase.
 type Group struct {
 	t      *testing.T
-	config member.Config
+	launch func(Config) Member
 
 	mu     sync.Mutex
 	leader *process // the member on which Lead runs, or nil
 	terms  int
-	token  member.FencingToken
+	token  int64
 }
 
-// NewGroup returns a group without members. The topic must exist.
-func NewGroup(t *testing.T, client []kgo.Opt, group, topic string) *Group {
-	config := member.Config{Group: group, Topics: []string{topic}, Client: append(slices.Clone(client), kgo.HeartbeatInterval(200*time.Millisecond))}
-	config.Logger, config.ReplanInterval = slog.New(slog.DiscardHandler), time.Millisecond
-	return &Group{t: t, config: config}
-}
+// NewGroup returns a group without members. launch starts a member of it.
+func NewGroup(t *testing.T, launch func(Config) Member) *Group { return &Group{t: t, launch: launch} }
 
 type process struct {
-	*member.Member
+	Member
 	instance   string
 	generation int32 // of its last assignment; guarded by Group.mu
 }
@@ -93,45 +99,34 @@ func (g *Group) start(n int) []*process {
 
 // join starts a member, which is static if instance is not empty.
 func (g *Group) join(instance string) *process {
-	p, config := &process{instance: instance}, g.config
-	if instance != "" {
-		config.Client = append(slices.Clone(config.Client), kgo.InstanceID(instance))
-	}
-	config.Lead = func(ctx context.Context, term member.Term) error { return g.lead(ctx, p, term) }
-	config.OnEvent = func(e member.Event) {
-		if e.Kind == member.EventAssigned {
+	p := &process{instance: instance}
+	config := Config{
+		Client: []kgo.Opt{kgo.HeartbeatInterval(200 * time.Millisecond)},
+		Lead:   func(ctx context.Context, token int64) error { return g.lead(ctx, p, token) },
+		Assigned: func(generation int32) {
 			g.mu.Lock()
 			defer g.mu.Unlock()
-			p.generation = e.Generation
-		}
+			p.generation = generation
+		},
 	}
-	var err error
-	if p.Member, err = member.New(config); err != nil {
-		g.t.Fatal(err)
+	if instance != "" {
+		config.Client = append(config.Client, kgo.InstanceID(instance))
 	}
-	var running sync.WaitGroup
-	running.Go(func() { _ = p.Run(context.Background(), func(context.Context, []*kgo.Record) error { return nil }) })
-	g.t.Cleanup(func() {
-		_ = p.Close(context.Background())
-		running.Wait()
-	})
+	p.Member = g.launch(config)
 	return p
 }
 
-func (g *Group) lead(ctx context.Context, p *process, term member.Term) error {
+func (g *Group) lead(ctx context.Context, p *process, token int64) error {
 	g.mu.Lock()
 	if g.leader != nil {
 		g.t.Error("Lead runs on two members, want one")
 	}
-	if token := term.FencingToken(); g.terms > 0 && token.Compare(g.token) <= 0 {
-		g.t.Errorf("got the fencing token %s, want one above %s", token, g.token)
+	if token <= g.token {
+		g.t.Errorf("got the fencing token %d, want one above %d", token, g.token)
 	}
-	g.leader, g.terms, g.token = p, g.terms+1, term.FencingToken()
+	g.leader, g.terms, g.token = p, g.terms+1, token
 	g.mu.Unlock()
 	<-ctx.Done()
-	if cause := context.Cause(ctx); !errors.Is(cause, member.ErrClosed) {
-		g.t.Errorf("a term ended with %v, want ErrClosed", cause)
-	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.leader = nil
