@@ -101,6 +101,26 @@ groups:
           summary: The group {{ $labels.group }} no longer subscribes to the topic {{ $labels.topic }}. If that is intended, run groupctl group delete-offsets.
           runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#topicunsubscribed
 
+      # GroupLate pages once the backlog matters.
+      - alert: MemberOverloaded
+        expr: groupkit_group_max_member_utilization > 1 and delta(groupkit_group_lag[10m]) > 0
+        for: 15m
+        labels:
+          severity: ticket
+        annotations:
+          summary: A member of the group {{ $labels.group }} gets more records than it can handle.
+          runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#memberoverloaded
+
+      # Raise the threshold if member.Config.WarmUp exceeds it.
+      - alert: WarmUpStuck
+        expr: groupkit_group_failing_warm_ups > 0 or groupkit_group_warm_up_seconds > 1800
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: A warm-up in the group {{ $labels.group }} is failing or overdue.
+          runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#warmupstuck
+
       # The other alerts depend on the last successful poll. The rule does not compare with time(),
       # because the clocks of Prometheus and the exporter may differ.
       - alert: GroupsNotSeen

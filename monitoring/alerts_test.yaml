@@ -414,3 +414,36 @@ tests:
       - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[40m]))
         eval_time: 40m
         exp_samples: [{labels: '{alertname="GroupsNotSeen"}', value: 1}]
+
+  - name: overload and warm-ups fire only if they last
+    interval: 1m
+    input_series:
+      - series: groupkit_look_timestamp_seconds
+        values: 0+60x90
+      - series: groupkit_group_max_member_utilization{group="overloaded"}
+        values: 2x90
+      - series: groupkit_group_lag{group="overloaded"}
+        values: 0+100x90
+      - series: groupkit_group_max_member_utilization{group="burst"}
+        values: 0.5x10 2x10 0.5x68
+      - series: groupkit_group_lag{group="burst"}
+        values: 0x10 0+100x10 0x68
+      - series: groupkit_group_max_member_utilization{group="keeps-up"}
+        values: 1.1x90
+      - series: groupkit_group_lag{group="keeps-up"}
+        values: 5x90
+      - series: groupkit_group_failing_warm_ups{group="failing"}
+        values: 0x5 1x10
+      - series: groupkit_group_warm_up_seconds{group="overdue"}
+        values: 0+60x60
+      - series: groupkit_group_failing_warm_ups{group="deploy"}
+        values: 0x10
+      - series: groupkit_group_warm_up_seconds{group="deploy"}
+        values: 0+60x10
+    promql_expr_test:
+      - expr: count by (alertname, group) (count_over_time(ALERTS{alertstate="firing"}[90m]))
+        eval_time: 90m
+        exp_samples:
+          - {labels: '{alertname="MemberOverloaded",group="overloaded"}', value: 1}
+          - {labels: '{alertname="WarmUpStuck",group="failing"}', value: 1}
+          - {labels: '{alertname="WarmUpStuck",group="overdue"}', value: 1}
