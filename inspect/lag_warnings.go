@@ -83,8 +83,8 @@ func markUnsubscribed(group *Group) []Problem {
 	for _, topic := range wire.SortedKeys(lags) {
 		warnings = append(warnings, Problem{
 			Code: CodeTopicUnsubscribed, Target: group.Group,
-			Message: fmt.Sprintf("the group %q has a lag of %d in the topic %q, to which none of its members subscribes; if that is intended, run: groupctl %s",
-				group.Group, lags[topic], topic, shell.OfGroup("delete-offsets", group.Group, "--topic", topic, "--execute")),
+			Message: fmt.Sprintf("the group %q has a lag of %d in the topic %q, to which none of its members subscribes; if that is intended, preview the deletion of its offsets: groupctl %s",
+				group.Group, lags[topic], topic, shell.OfGroup("delete-offsets", group.Group, "--topic", topic)),
 		})
 	}
 	return warnings

@@ -112,7 +112,7 @@ func TestLagInAnUnsubscribedTopicIsNotLateness(t *testing.T) {
 		in := inspect.New(newClient(t, fake))
 		answer, err := in.DescribeGroups(testContext(t), inspect.GroupDetails{Lag: true, Age: true}, "workers")
 		if err != nil || !slices.Equal(codes(answer.Warnings), []inspect.Code{inspect.CodeTopicUnsubscribed}) ||
-			!strings.HasSuffix(answer.Warnings[0].Message, "groupctl group delete-offsets workers --topic refunds --execute") {
+			!strings.HasSuffix(answer.Warnings[0].Message, "groupctl group delete-offsets workers --topic refunds") {
 			t.Fatalf("got error %v and warnings %+v, want one warning that names delete-offsets", err, answer.Warnings)
 		}
 		if lag := answer.Data[0].Lag; lag.Records != 4 || lag.Age == nil || *lag.Age != 0 || *lag.Older(time.Minute) {

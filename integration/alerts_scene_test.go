@@ -174,13 +174,13 @@ func (s *scene) run(args ...string) string {
 	return string(out)
 }
 
-var printedCommand = regexp.MustCompile(`groupctl (group .*? --execute)`)
+var printedCommand = regexp.MustCompile(`groupctl (group delete-offsets \S+ --topic \S+)`)
 
-// runPrinted runs the command that groupctl recommends in text.
+// runPrinted executes the dry run that groupctl recommends in text.
 func (s *scene) runPrinted(text string) {
 	match := printedCommand.FindStringSubmatch(text)
 	if match == nil {
 		s.t.Fatalf("%s: got %q, want it to contain a command", s.group, text)
 	}
-	s.run(strings.Fields(match[1])...)
+	s.run(append(strings.Fields(match[1]), "--execute")...)
 }

@@ -49,15 +49,16 @@ func (s *stuck) needsExamining() bool {
 	return s.End != s.examinedEnd && !progress.HasRecords(s.Next(), s.examinedEnd) // READ is denied
 }
 
-// due returns when the oldest record of a retry topic is due, or zero for other topics. If the
-// record could not be read, it returns an upper bound: the time the lag was first seen plus the
-// delay in the topic's name.
+// due returns when the oldest record of a retry topic is due, or zero for other topics. A member's clock
+// set the record's due time, so it is bounded by the time the lag was first seen plus the delay in the
+// topic's name. That bound also applies if the record could not be read.
 func (s *stuck) due(topic string) time.Time {
+	delay := memberbytes.NamedDelay(topic)
+	if latest := s.since.Add(delay); delay > 0 && (s.oldest == nil || s.oldest.Due.After(latest)) {
+		return latest
+	}
 	if s.oldest != nil {
 		return s.oldest.Due
-	}
-	if delay := memberbytes.NamedDelay(topic); delay > 0 {
-		return s.since.Add(delay)
 	}
 	return time.Time{}
 }
