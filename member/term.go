@@ -95,7 +95,8 @@ func leadFunc(lead func(context.Context, Term) error) leadership.LeadFunc {
 //     expired (offsets.retention.minutes). If the group never committed, that
 //     happens at the next check (offsets.retention.check.interval.ms, ten
 //     minutes by default).
-//   - The group was renamed, even if its offsets were copied.
+//   - The group was renamed, unless 'groupctl group reset --from-group' copied its
+//     offsets while it was stopped.
 //
 // After tokens restart, the store rejects the current leader's writes. If that
 // can happen to your group, combine the token with a number that increases with
