@@ -67,6 +67,8 @@ const (
 	lastingGrowth = 25 * time.Second
 )
 
+func byLag(a, b Observation) int { return cmp.Compare(a.Lag.Lag, b.Lag.Lag) }
+
 // detectGrowingLag finds lag that grows although the group commits. Lag also rises between any two
 // commits, so it compares the thirds of the observation, each of which must include a commit.
 func detectGrowingLag(h *history) []*finding {
@@ -81,7 +83,6 @@ func detectGrowingLag(h *history) []*finding {
 		if third[len(third)-1].Lag.Committed <= h.lags[max(i*n/3-1, 0)].Lag.Committed {
 			return nil
 		}
-		byLag := func(a, b Observation) int { return cmp.Compare(a.Lag.Lag, b.Lag.Lag) }
 		least[i], most[i] = slices.MinFunc(third, byLag).Lag.Lag, slices.MaxFunc(third, byLag).Lag.Lag
 	}
 	span := last.At.Sub(first.At)
@@ -101,7 +102,7 @@ func detectGrowingLag(h *history) []*finding {
 }
 
 // addLag adds the lag to the evidence of a [Fine] verdict. It lowers the verdict to [Possible] if
-// the lag only grew, which it also does between two commits.
+// the lag grew, and either never fell, as between two commits, or always exceeded what arrived.
 func addLag(h *history, v *finding) {
 	n := len(h.lags)
 	if n == 0 {
@@ -109,7 +110,9 @@ func addLag(h *history, v *finding) {
 	}
 	first, last := h.lags[0], h.lags[n-1]
 	v.quote(last.At, last.Source, fmt.Sprintf("its lag is %d", last.Lag.Lag))
-	if last.Lag.Lag-first.Lag.Lag >= minLagGrowth && slices.IsSortedFunc(h.lags, func(a, b Observation) int { return cmp.Compare(a.Lag.Lag, b.Lag.Lag) }) {
+	growth := last.Lag.Lag - first.Lag.Lag
+	arrived := growth + last.Lag.Committed - first.Lag.Committed
+	if growth >= minLagGrowth && (slices.IsSortedFunc(h.lags, byLag) || slices.MinFunc(h.lags, byLag).Lag.Lag >= arrived) {
 		v.Sure = Possible
 		v.Says += fmt.Sprintf(" But its lag grew from %d to %d in %s.", first.Lag.Lag, last.Lag.Lag, about.Duration(last.At.Sub(first.At)))
 		v.Do = strings.TrimPrefix(v.Do+" "+doConfirmGrowth, doNothing+" ")

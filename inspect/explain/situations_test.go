@@ -22,6 +22,11 @@ func situations() []progressCase {
 	failed := func(id string, partition int32, offset int64, records int) Observation {
 		return said(590, MemberEvent{Member: id, Kind: "handler-failed", Topic: "orders", Partition: partition, Offset: offset, Records: records, Attempt: 9, Error: "it broke"})
 	}
+	attempt := func(id string, number int) Observation {
+		o := failed(id, 0, 8, 1)
+		o.Said.Attempt = number
+		return o
+	}
 	reported := func(seconds float64, id, kind, reason string) Observation {
 		return said(seconds, MemberEvent{Member: id, Kind: kind, Topic: "orders", Reason: reason, Error: "the details"})
 	}
@@ -46,6 +51,9 @@ func situations() []progressCase {
 	return []progressCase{
 		{"one record fails", stable(stuck, failed("a-1", 0, 8, 1)), stalled, Likely, "groupctl group reset g --topic orders:0 --to 9 (a dry run)"},
 		{"one record blocks the partition", stable(stuck, failed("a-1", 0, 8, 1), reported(595, "a-1", "blocked", "handler-failing")), stalled, Likely, "group reset g --topic orders:0 --to 9 "},
+		{"a record failed once", stable(waiting(func(b *Backlog) { b.Unconfirmed = true }), attempt("a-1", 1)), stalled, Possible, "Check the owner's log"},
+		{"an earlier owner failed once", stable(stuck, attempt("z-1", 1)), stalled, Likely, "group reset g --topic orders:0 --to 9 "},
+		{"the attempt did not count", stable(stuck, attempt("z-1", 0)), stalled, Likely, "Fix the problem"},
 		{"a batch fails", stable(stuck, failed("a-1", 0, 8, 90)), stalled, Likely, `a batch of 90 records from offset 8 of orders-0, in attempt 9: "it broke"`},
 		{"a later record fails", stable(stuck, failed("a-1", 0, 20, 1)), stalled, Likely, "the record at offset 20"},
 		{"an earlier record failed", stable(stuck, failed("a-1", 0, 3, 1)), stalled, Likely, "Check the owner's log"},
@@ -70,6 +78,8 @@ func situations() []progressCase {
 		{"the lag shrinks", lag(30, func(s int64) int64 { return 120 * s }), []Cause{Fine}, Certain, "Nothing."},
 		{"the lag rises between commits", lag(30, func(s int64) int64 { return 100 * (s - s%8) }), []Cause{Fine}, Certain, "Nothing."},
 		{"no commit is due yet", lag(5, func(int64) int64 { return 0 }), []Cause{Fine}, Possible, "But its lag grew from 1000 to 1500"},
+		{"a backlog grows past one commit", lag(5, func(s int64) int64 { return 250 * (s / 3) }), []Cause{Fine}, Possible, "But its lag grew from 1000 to 1250"},
+		{"one commit catches up", lag(5, func(s int64) int64 { return 1100 * min(s, 1) }), []Cause{Fine}, Certain, "Nothing."},
 		{"the lag grows", lag(30, func(s int64) int64 { return 50 * (s - s%5) }), []Cause{FallingBehind}, Likely, "from 1000 to 2500 in 30s"},
 		{"the lag grows briefly", lag(5, func(s int64) int64 { return 50 * s }), []Cause{FallingBehind}, Possible, "--for 2m"},
 

@@ -97,6 +97,8 @@ func reportOn(h *history, b *Backlog) *Observation {
 			if isOwner {
 				failure, state = nil, nil
 			}
+		case e.Kind == "handler-failed" && b.Owner != nil && isOwner && e.Attempt < minRepeats:
+			// The next attempt may have succeeded, which logs nothing.
 		case e.Records > 0 && e.Kind != "stalled":
 			if b.Committed == nil || e.Offset+int64(e.Records) > *b.Committed {
 				failure = &events[i]
@@ -127,7 +129,8 @@ func (e *MemberEvent) namesFirstRecord(b *Backlog) bool {
 	if first == nil {
 		first = b.Committed
 	}
-	return e.Kind != "stalled" && e.Records == 1 && e.Topic == b.Topic && e.Partition == b.Partition && b.Committed != nil && e.Offset == *first
+	blames := e.Kind == "partition-stopped" || e.Attempt > 0 // otherwise the output of another call may have failed
+	return blames && e.Records == 1 && e.Topic == b.Topic && e.Partition == b.Partition && b.Committed != nil && e.Offset == *first
 }
 
 // describeReport describes an event about a partition.
