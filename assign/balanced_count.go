@@ -19,7 +19,7 @@ func (p *problem) planByCount(b *Balanced) {
 	if !b.IgnoreRacks {
 		r = newRacks(p, b.FollowerFetching)
 	}
-	if b.IgnoreTopics && r == nil && sameEligible(p.kinds) {
+	if b.IgnoreTopics && r == nil {
 		p.placeByTotals(room)
 		return
 	}
@@ -280,70 +280,14 @@ func balancePerKind(kinds []kind) {
 	}
 }
 
-// placeByTotals combines balanceTotals and placeUnits, without allocating a count for every
-// member-topic pair.
-func (p *problem) placeByTotals(room []int32) {
-	used := slices.IndexFunc(p.kinds, func(k kind) bool { return k.size > 0 })
-	if used < 0 {
-		return
-	}
-	eligible := p.kinds[used].eligible
-	total, count := int32(0), make([]int32, len(p.ix.members))
-	for i := range p.lanes {
-		total += p.lanes[i].size
-		for _, m := range p.owner[i] {
-			if m != unassigned {
-				count[m]++
-			}
-		}
-	}
-	want := totalQuotas(total, roomOf(eligible, count), roomOf(eligible, room))
-	for at, m := range eligible {
-		count[m] -= want[at]
-	}
-	// Members release their last units. Unowned units go to the first members below their quota.
-	for i := len(p.lanes) - 1; i >= 0; i-- {
-		for u := int(p.lanes[i].size) - 1; u >= 0; u-- {
-			m := p.owner[i][u]
-			switch {
-			case m == unassigned:
-			case count[m] > 0:
-				count[m]--
-			default:
-				p.placed[i][u] = m
-			}
-		}
-	}
-	next := 0
-	for i := range p.lanes {
-		for u, m := range p.placed[i] {
-			if m != unassigned {
-				continue
-			}
-			for count[eligible[next]] == 0 {
-				next++
-			}
-			p.placed[i][u] = eligible[next]
-			count[eligible[next]]++
-		}
-	}
-}
-
 // placeUnits turns the counts from balanceCounts into specific units. Members keep the units that
 // they own, up to their quota, and receive unowned or released units for the rest. If r is not nil,
 // the choice maximizes rack locality.
 func (p *problem) placeUnits(r *racks) {
 	members := len(p.ix.members)
 	pl := unitPlacer{problem: p, racks: r, keep: make([]int32, members), lack: make([]int32, members)}
-	for i := range p.lanes {
-		l := &p.lanes[i]
-		if l.kinds == nil {
-			pl.place(i, l.same)
-			continue
-		}
-		for _, k := range slices.Compact(slices.Sorted(slices.Values(l.kinds))) {
-			pl.place(i, k)
-		}
+	for _, pt := range p.parts() {
+		pl.place(int(pt.lane), pt.kind)
 	}
 }
 

@@ -91,6 +91,7 @@ type shares int
 
 const (
 	anyShare    shares = iota
+	tiedShares         // any number; the even share breaks ties between equally many moves
 	evenShares         // the even share of the kind, rounded up
 	aboveShares        // more than that if necessary
 )
@@ -113,12 +114,17 @@ func placeTier(kinds []kind, t tier, members int, allowed shares, room []int32) 
 				arcs++
 			}
 		}
-		if allowed == aboveShares {
+		if allowed == aboveShares || allowed == tiedShares {
 			arcs += 2 * len(kinds[k].eligible)
 		}
 	}
 	nodes := int32(2 + len(t.kinds) + len(t.members))
 	n := mincostflow.New(int(nodes), arcs)
+	// The costs of a move and of exceeding the even share. The higher one outweighs any path of the other.
+	move, exceed := int32(1), nodes
+	if allowed == tiedShares {
+		move, exceed = exceed, move
+	}
 	total := int32(0)
 	type cell struct {
 		arc, arcs int32 // the first arc, and the number of arcs
@@ -136,7 +142,6 @@ func placeTier(kinds []kind, t tier, members int, allowed shares, room []int32) 
 				inTier++
 			}
 		}
-		// Exceeding the even share costs more than any path of moves.
 		share := kd.size
 		if allowed != anyShare {
 			share = (kd.size + inTier - 1) / inTier
@@ -154,11 +159,11 @@ func placeTier(kinds []kind, t tier, members int, allowed shares, room []int32) 
 			}
 			owned := min(kd.owned[at], kd.size)
 			arc(min(owned, share), 0)
-			arc(share-min(owned, share), 1)
-			if allowed == aboveShares {
+			arc(share-min(owned, share), move)
+			if allowed == aboveShares || allowed == tiedShares {
 				over := max(owned-share, 0)
-				arc(over, nodes)
-				arc(kd.size-share-over, nodes+1)
+				arc(over, exceed)
+				arc(kd.size-share-over, exceed+move)
 			}
 			cells = append(cells, c)
 		}

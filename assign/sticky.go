@@ -7,6 +7,11 @@ import "slices"
 // change owner. Sticky finds the optimum for both goals, whereas Java's
 // StickyAssignor approximates it.
 //
+// Sticky also spreads each topic over the members, by its choice of which
+// partitions move and where they go. It never moves a partition only for this
+// purpose. In a new group with equal subscriptions, the members' counts of each
+// topic differ by at most one.
+//
 // Sticky ignores weights, capacities, caps and racks. A draining member gets no
 // partitions, as long as the topic has another subscriber. It uses the
 // algorithm of [Balanced] under the standard protocol name, so other Kafka
