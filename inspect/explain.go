@@ -176,6 +176,7 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 			stallAfter: cmp.Or(max(how.Limits.StallAfter, 0), watch.DefaultStallAfter),
 		})
 		observed = slices.Concat(observed, backlogs, samples.totals(lagging), loadsOf(lagging, period.To))
+		lagUnknown = cmp.Or(lagUnknown, postdatedRetries(lagging))
 	}
 	if how.Said != nil {
 		since := began.Add(-how.Since)

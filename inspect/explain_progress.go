@@ -17,6 +17,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/offsetslog"
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/inspect/watch"
+	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
 // commitHistory records when a group's committed offsets last changed.
@@ -243,6 +244,21 @@ func (in *Inspector) firstArrivals(ctx context.Context, after map[rpc.PartitionI
 // unclearProgress describes partitions that may or may not be consumed.
 func unclearProgress(partitions []string) string {
 	return fmt.Sprintf("whether the members consume %s: the group has no committed offset there, and no record arrived after the assignment", problem.FewOf(partitions))
+}
+
+// postdatedRetries describes the partitions whose next record is due after more than the retry topic's delay, or
+// returns "". Its owner waits only for the delay, so the due time could hide a stall.
+func postdatedRetries(group *Group) string {
+	var partitions []string
+	for _, row := range group.Lag.Partitions {
+		if delay := memberbytes.NamedDelay(row.Topic); delay > 0 && row.DueIn != nil && row.DueIn.Duration() > delay+2*time.Second {
+			partitions = append(partitions, fmt.Sprintf("%s-%d", row.Topic, row.Partition))
+		}
+	}
+	if len(partitions) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("whether the retries in %s are overdue: their due time is further ahead than the topic's delay, so a clock is wrong", problem.FewOf(partitions))
 }
 
 // ownership has the times at which each partition got and lost an owner, alternately.

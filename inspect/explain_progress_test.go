@@ -2,6 +2,7 @@ package inspect_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -51,6 +52,18 @@ func TestExplainDoesNotTrustTimestamps(t *testing.T) {
 					t.Errorf("got %v, %+v and the warnings %v, want %s and CLOCK_SKEW: %t", err, v, answer.Warnings, test.want, test.warns)
 				}
 			})
+		})
+	}
+}
+
+func TestExplainDoubtsARetryThatIsDueAfterItsDelay(t *testing.T) {
+	t.Parallel()
+	for topic, doubts := range map[string]bool{"orders-retry-90000": false, "orders-retry-1000": true} { // both are due in 90 s
+		kafkatest.InVirtualTime(t, func(t *testing.T) {
+			answer, err := inspect.New(newClient(t, waitInRetryTopic(t, topic, true))).Explain(t.Context(), "workers", inspect.Explaining{})
+			if got := slices.ContainsFunc(answer.Data.Unknown, func(s string) bool { return strings.Contains(s, topic) }); err != nil || got != doubts {
+				t.Errorf("got %v and the unknowns %q, want %s among them: %t", err, answer.Data.Unknown, topic, doubts)
+			}
 		})
 	}
 }
