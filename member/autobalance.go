@@ -43,8 +43,38 @@ type LoadChange struct {
 	Before, After float64
 }
 
+// A LoadMove is a partition that AutoBalance moves from one member to another.
+type LoadMove struct {
+	Topic     string
+	Partition int32
+	From, To  string  // member IDs
+	Weight    float64 // the fraction of a typical member that the partition keeps busy
+}
+
+// SetObserveOnly changes [Config.ObserveOnly] at run time. It has no effect without
+// Config.AutoBalance.
+//
+// Only the leader's setting counts, and members do not share it. On a follower, it takes effect
+// when that member becomes the leader, so call SetObserveOnly on every member.
+//
+// The call triggers no rebalance. After SetObserveOnly(true), partitions stay where they are until
+// the next rebalance, which assigns them by count; call [Member.Replan] on the leader to trigger it.
+// After SetObserveOnly(false), the leader acts on the measurements that it already has.
+func (m *Member) SetObserveOnly(on bool) { m.observeOnly.Store(on) }
+
+// unmeasuredAssignor returns the default assignor that AutoBalance replaces, or nil if Protocols is set.
+func (cfg *Config) unmeasuredAssignor() assign.Assignor {
+	if len(cfg.Protocols) > 0 {
+		return nil
+	}
+	return assign.CooperativeSticky()
+}
+
 // checkAutoBalance rejects the options that contradict AutoBalance.
 func (cfg *Config) checkAutoBalance() error {
+	if !cfg.AutoBalance && cfg.ObserveOnly {
+		return errors.New("Config.ObserveOnly has no effect without AutoBalance: set Config.AutoBalance")
+	}
 	if !cfg.AutoBalance {
 		return nil
 	}

@@ -37,12 +37,14 @@ type Config struct {
 	// handler calls it can run at once. It reports both in the metadata of its
 	// offset commits. When a member is at risk of falling behind and moving
 	// partitions would help, the leader triggers a rebalance and emits
-	// [EventLoadRebalance]. See also [Member.Load].
+	// [EventLoadRebalance]. See also [Member.Load] and [Member.Scale].
+	//
+	// Set it on every member. A member without it reports no measurements, so the
+	// leader has to guess its load, and it assigns by count whenever it leads.
 	//
 	// If Protocols is empty, the member runs [assign.Balanced] under the protocol
 	// name "cooperative-sticky". That is also the name of the default assignor, so
-	// you can turn AutoBalance on and off in a rolling deploy. Balancing by load
-	// starts once the group leader has AutoBalance set.
+	// you can turn AutoBalance on and off in a rolling deploy.
 	//
 	// If you set Protocols, your assignors receive the measurements as partition
 	// weights and member capacities. A typical member has capacity 1, so a
@@ -54,6 +56,15 @@ type Config struct {
 	// New rejects AutoBalance with [ConsumerProtocol], Weights or ReplanOnLoad,
 	// or if the first of Protocols is a built-in assignor that ignores weights.
 	AutoBalance bool
+
+	// ObserveOnly makes AutoBalance measure and report, but move nothing. The
+	// leader assigns partitions exactly as it would without AutoBalance, and emits
+	// [EventLoadProposal] instead of triggering a rebalance. [Member.Load] and
+	// [Member.Scale] work as usual.
+	//
+	// To start a group in this mode, set AutoBalance and ObserveOnly on every
+	// member. [Member.SetObserveOnly] switches the mode at run time.
+	ObserveOnly bool
 
 	// Order selects the ordering guarantee: per partition (the default), or per
 	// key with [ByKey].

@@ -59,9 +59,14 @@ const (
 	// cause. The leader tries again at the next periodic check.
 	EventLoadUnknown EventKind = "load-unknown"
 	// EventLoadRebalance: Config.AutoBalance is triggering a rebalance.
-	// Event.Reason says why, and Event.Loads has each member's utilization
-	// before and after the rebalance.
+	// Event.Reason says why, Event.Subject is the busiest member at risk, and
+	// Event.Moves lists the partitions to move. Event.Loads has each member's
+	// utilization before and after the rebalance.
 	EventLoadRebalance EventKind = "load-rebalance"
+	// EventLoadProposal: AutoBalance would trigger a rebalance, but
+	// [Config.ObserveOnly] is set. The fields are those of [EventLoadRebalance].
+	// The leader emits the event at most every five minutes.
+	EventLoadProposal EventKind = "load-proposal"
 	// EventHotPartition: for a minute, the records of a single partition have arrived
 	// faster than its owner can handle them. The leader emits this event if
 	// [Config.AutoBalance] is set. Event.Topic and Event.Partition identify the
@@ -237,8 +242,9 @@ type Event struct {
 	// [EventJoining], except with KIP-848.
 	Topics []string
 
-	// Subject is the ID of the member whose metadata is unreadable. It is set for
-	// [EventIsolated].
+	// Subject is the ID of the member whose metadata is unreadable in
+	// [EventIsolated], and of the busiest member at risk in [EventLoadRebalance]
+	// and [EventLoadProposal].
 	Subject string
 
 	// Plan is the assignment that the leader computed. It is set for
@@ -272,9 +278,13 @@ type Event struct {
 	// set. In an [Election], it is the winner's ID.
 	LeaderID string
 
-	// Loads has each member's utilization in [EventLoadRebalance], sorted by
-	// member ID.
+	// Loads has each member's utilization in [EventLoadRebalance] and
+	// [EventLoadProposal], sorted by member ID.
 	Loads []LoadChange
+
+	// Moves has the partitions to move in [EventLoadRebalance] and
+	// [EventLoadProposal], the heaviest first.
+	Moves []LoadMove
 
 	// Err is the error that caused the event, if any.
 	Err error
@@ -313,10 +323,14 @@ func newEvent(e events.Event) Event {
 	for _, c := range e.Loads {
 		loads = append(loads, LoadChange(c))
 	}
+	var moves []LoadMove
+	for _, m := range e.Moves {
+		moves = append(moves, LoadMove(m))
+	}
 	return Event{
 		Kind: EventKind(e.Kind), Time: e.Time, Group: e.Group, Member: e.Member, Generation: e.Generation, Protocol: e.Protocol,
 		From: State(e.From), State: State(e.State), Reason: e.Reason,
-		Topics: slices.Clone(e.Topics), Subject: e.Subject, Plan: e.Plan, Stats: e.Stats, Causes: newCauses(e.Causes), Took: e.Took, Loads: loads,
+		Topics: slices.Clone(e.Topics), Subject: e.Subject, Plan: e.Plan, Stats: e.Stats, Causes: newCauses(e.Causes), Took: e.Took, Loads: loads, Moves: moves,
 		Assigned: assigned, Data: slices.Clone(e.Data), Leader: e.Leader, LeaderID: e.LeaderID, Err: e.Err,
 		Topic: e.Topic, Partition: e.Partition, Offset: e.Offset, Records: e.Records, Attempt: e.Attempt,
 	}

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/autobalance"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/classic"
 	"github.com/groupkit/groupkit/member/internal/commit"
@@ -28,7 +30,9 @@ import (
 // All methods are safe for concurrent use. The handler, Lead, OnEvent and
 // OnFailure must not call Close or Leave, which wait for them.
 type Member struct {
-	meter *meter.Meter // nil without AutoBalance
+	meter       *meter.Meter // nil without AutoBalance
+	scaler      autobalance.Scaler
+	observeOnly atomic.Bool
 
 	cfg Config
 

@@ -5,13 +5,24 @@ import "github.com/groupkit/groupkit/member/internal/autobalance"
 // A Scale is the group leader's estimate of how many members the group needs. Export Needed to an
 // autoscaler as the desired number of replicas.
 type Scale struct {
-	// Needed is the number of members that would be about 75% busy. It is at least 1. It is the current
-	// number of members while they are at most 85% busy, and one member fewer would be at least 70% busy.
+	// Needed is the number of members that would be about 75% busy. It is at least 1, and at most the
+	// number of partitions. It starts at the size of the group. It rises when that many members would be
+	// over 85% busy, or could not clear the backlog in 10 minutes. It falls when one member fewer would
+	// be under 70% busy, but not within 2 minutes after partitions have moved.
+	//
+	// If records arrive faster, Needed follows within about 15 s. If they become more expensive, it
+	// rises in steps of half the group, or of 2 members if that is more, and the leader checks that each
+	// step has helped; see [ScaleLimitDownstream]. Because caches may be cold, a higher cost does not
+	// count for 6 minutes after partitions have moved, or for up to 15 minutes if they keep moving.
+	//
+	// While capacity is unlimited, which means that [Load.Capacity] is 0 on all members, Needed does not
+	// rise: nothing shows that another member would help. It falls only as far as the concurrency that
+	// members have already sustained allows.
 	Needed int
 
-	// Work is the number of typical members that the load would keep fully busy. It includes the work to
+	// Work is the number of average members that the load would keep fully busy. It includes the work to
 	// clear the backlog in 10 minutes, except on partitions that are stuck or failing. A partition counts
-	// for no more than one member can give it.
+	// for no more than one member can give it. While capacity is unlimited, Work is an upper bound.
 	Work float64
 
 	// Limit says why more members than Needed would not help, although the group is falling behind.
@@ -25,9 +36,12 @@ const (
 	// ScaleLimitNone means that no such bottleneck is known.
 	ScaleLimitNone = ScaleLimit(autobalance.NotLimited)
 	// ScaleLimitDownstream means that the handlers slowed down when members were added, because they
-	// share a saturated dependency such as a database.
+	// share a saturated dependency such as a database. The added members did less than half of their
+	// share, so Needed has returned to the useful size. This ceiling lasts 15 minutes, or until the
+	// number of records that the group can handle changes by a quarter.
 	ScaleLimitDownstream = ScaleLimit(autobalance.LimitedDownstream)
-	// ScaleLimitPartitions means that a partition needs more than one member can give it.
+	// ScaleLimitPartitions means that a partition needs more than one member can give it, or that the
+	// group needs more members than it has partitions.
 	ScaleLimitPartitions = ScaleLimit(autobalance.LimitedByPartitions)
 )
 
@@ -44,10 +58,15 @@ func (l ScaleLimit) String() string {
 
 // Scale returns how many members the group needs. It returns false on followers, without
 // [Config.AutoBalance], and until the leader has an estimate. It sends no requests.
+//
+// The leader updates the estimate every 5 s, or less often above 10,000 partitions. The last estimate
+// stays while partitions are moving, and while the load is unknown ([EventLoadUnknown]). A new leader
+// has an estimate after its first update. It continues from its predecessor's Needed and ceiling, which
+// it finds in the metadata of the group's commits.
 func (m *Member) Scale() (Scale, bool) {
 	if !m.Leading() {
 		return Scale{}, false
 	}
-	s, ok := m.group.Scale()
+	s, ok := m.scaler.Scale()
 	return Scale{Needed: s.Needed, Work: s.Work, Limit: ScaleLimit(s.Limit)}, ok
 }

@@ -33,7 +33,7 @@ import (
 // immediately. Call Run or RunUntil to consume. Close the member even if it
 // never ran. If cfg is invalid, the error lists all problems.
 func New(cfg Config) (*Member, error) {
-	problems := cfg.check()
+	problems, unmeasured := cfg.check(), cfg.unmeasuredAssignor()
 	cfg = cfg.withDefaults()
 	if cfg.GroupProtocol == ClassicProtocol {
 		problems = errors.Join(problems, cfg.HooksConfig.check())
@@ -45,7 +45,7 @@ func New(cfg Config) (*Member, error) {
 	m := &Member{cfg: cfg, budget: cfg.newBudget(), ready: make(chan struct{}), finished: make(chan struct{})}
 	m.events = newEmitter(events.Config{Name: logName, Group: cfg.Group, ConsumerProtocol: cfg.GroupProtocol == ConsumerProtocol, Logger: cfg.Logger}, cfg.OnEvent)
 	bypasses := &commit.BypassWatch{Group: cfg.Group, Logger: cfg.Logger}
-	m.wireMembership(bypasses)
+	m.wireMembership(bypasses, unmeasured)
 
 	hooks, strays := new(consume.Hooks), new(commit.StrayWatch)
 	opts := m.clientOptions(hooks, strays, bypasses)
@@ -65,8 +65,8 @@ func New(cfg Config) (*Member, error) {
 	return m, nil
 }
 
-// wireMembership creates the components that the client's options refer to.
-func (m *Member) wireMembership(bypasses *commit.BypassWatch) {
+// wireMembership creates the components that the client's options refer to. For unmeasured, see classic.Owner.
+func (m *Member) wireMembership(bypasses *commit.BypassWatch, unmeasured assign.Assignor) {
 	cfg := &m.cfg
 	m.channel = channel.New(channel.Config{Tapped: true, Prepared: []channel.Purpose{channel.Lease, channel.General}})
 	membership := session.Config{
@@ -109,7 +109,9 @@ func (m *Member) wireMembership(bypasses *commit.BypassWatch) {
 			owner.Unstarted = func() memberbytes.Partitions { return m.consumer.Unstarted() }
 		}
 		if cfg.AutoBalance {
-			owner.AutoBalance = autobalance.New(cfg.CommitInterval)
+			m.observeOnly.Store(cfg.ObserveOnly)
+			owner.AutoBalance, owner.Scaler = autobalance.New(cfg.CommitInterval), &m.scaler
+			owner.ObserveOnly, owner.Unmeasured = m.observeOnly.Load, unmeasured
 			m.meter = meter.New(meter.Config{Concurrency: cfg.Concurrency, MaxBatch: cfg.MaxBatch, Keyed: cfg.Order == ByKey}, time.Now())
 		}
 		m.group = cfg.newGroup(m.events, owner)
@@ -181,7 +183,11 @@ func (m *Member) wireConsumer(client *kgo.Client, hooks *consume.Hooks, strays *
 		Strays:     strays, Bypasses: bypasses, Budget: m.budget, Events: m.events, Logger: cfg.Logger,
 	}
 	if cfg.AutoBalance {
-		committing.Note, committing.Stored = consume.LoadNote, consume.InheritLoad
+		committing.Note = func(p commit.Partition) string { return consume.LoadNote(p, m.scaler.Sizing(time.Now())) }
+		committing.Stored = func(p commit.Partition, metadata string) {
+			consume.InheritLoad(p, metadata)
+			m.scaler.Inherit(time.Now(), metadata)
+		}
 	}
 	m.commits = commit.New(committing)
 	m.consumer = consume.New(consume.Config{

@@ -83,6 +83,7 @@
 //	stored         all members use RunPartitions, and Start returns the offset that Handle has stored
 //	WarmUp         most classic members have one, of up to two sessions, and the group often scales up and down
 //	AutoBalance    most classic members have it
+//	ObserveOnly    half of those start with it, and SetObserveOnly is called on random members
 //	Data           JoinData changes with each JoinGroup, and OnPlan returns it, unless the group mixes protocols
 //	Balancer       a kgo client with member.Balancer and a topic of its own comes and goes, and sometimes leads
 //	scramble       handlers, OrderKey, OnFailure, monitors, assignors, OnPlan, Weights and OnEvent overwrite their arguments

@@ -78,6 +78,7 @@ func (w *randomRun) memberConfig(p *runProcess) member.Config {
 		cfg.GroupProtocol = member.ConsumerProtocol
 	}
 	cfg.AutoBalance = w.balances && !p.kip848 && w.roll(5) > 0
+	cfg.ObserveOnly = cfg.AutoBalance && w.observes && w.roll(2) == 0
 	if w.scrambles && !p.kip848 {
 		w.addCallbacks(&cfg.HooksConfig, cfg.AutoBalance)
 	}

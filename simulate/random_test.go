@@ -270,6 +270,9 @@ func (w *randomRun) step() {
 	if w.plain && w.roll(6) == 0 {
 		w.stepPlain()
 	}
+	if w.observes && len(w.processes) > 0 && w.roll(3) == 0 {
+		w.processes[w.roll(len(w.processes))].member.SetObserveOnly(w.roll(2) == 0)
+	}
 	w.checkStarting()
 	switch {
 	case w.resets && w.roll(20) == 0:

@@ -31,6 +31,7 @@ type workload struct {
 	stored      bool // all do, and Start returns the offset that Handle has stored
 	warm        bool // most members have a WarmUp
 	balances    bool // most classic members have AutoBalance
+	observes    bool // half of them start with ObserveOnly, and members switch it
 }
 
 func drawWorkload(seed uint64) workload {
@@ -56,6 +57,7 @@ func drawWorkload(seed uint64) workload {
 	l.scrambles = oneIn(2)
 	l.orderKey = l.byKey && oneIn(2)
 	l.policy = l.deadLetters && !l.pauses && oneIn(2) // resuming a stopped partition would end its pause
+	l.observes = l.balances && oneIn(2)
 	return l
 }
 
@@ -68,7 +70,7 @@ func (l workload) String() string {
 		{"Hold", l.holds}, {"ByKey", l.byKey}, {"tuned", l.tuned}, {"DeadLetter", l.deadLetters},
 		{"RetryDelays", l.retries}, {"forward", l.forwards}, {"Pause", l.pauses}, {"Seek", l.seeks},
 		{"RunPartitions", l.partitions}, {"stored", l.stored}, {"WarmUp", l.warm}, {"Data", l.data}, {"Balancer", l.plain},
-		{"AutoBalance", l.balances}, {"scramble", l.scrambles}, {"OrderKey", l.orderKey}, {"policy", l.policy},
+		{"AutoBalance", l.balances}, {"ObserveOnly", l.observes}, {"scramble", l.scrambles}, {"OrderKey", l.orderKey}, {"policy", l.policy},
 	} {
 		if feature.on {
 			names = append(names, feature.name)

@@ -19,12 +19,16 @@ import (
 //	slots    uint16  logarithmic
 //	error    uint8   percent
 //
+// A [Sizing] may follow, as seven uint16: needed, members, cost (logarithmic), ceiling, throughput
+// (logarithmic), and ceilingLeft and age in seconds.
+//
 // Readers ignore other versions, unknown flags and further bytes.
 const LoadNote = commitNote + loadKey
 
 const (
 	loadVersion = 1
 	loadSize    = 13
+	sizingSize  = 14
 	maxLoadText = 64
 
 	limitMask     = 3
@@ -58,6 +62,23 @@ type Load struct {
 	Keyed     bool // the partition's records are handled concurrently
 	Failing   bool // many handler calls fail
 	Inherited bool // an earlier owner measured Cost, Error, Slots and Limit
+
+	Sizing Sizing // zero if the owner does not know it
+}
+
+// A Sizing is what the next leader needs to continue the estimate of the group's size.
+type Sizing struct {
+	Needed int // at least 1
+
+	// The size of the group and the member seconds per offset, before partitions last moved. Both are positive.
+	Members int
+	Cost    float64
+
+	Ceiling     int           // the size above which members were of no use; 0 if there is none
+	Throughput  float64       // the offsets per second that the group could handle when the ceiling was set
+	CeilingLeft time.Duration // until the ceiling expires, counted from the leader's update
+
+	Age time.Duration // since the leader's update
 }
 
 // Demand returns the handler seconds that the partition needs per second.
@@ -75,12 +96,19 @@ func (l Load) Note() string {
 	if l.Inherited {
 		flags |= flagInherited
 	}
-	data := append(make([]byte, 0, loadSize), loadVersion, flags)
+	data := append(make([]byte, 0, loadSize+sizingSize), loadVersion, flags)
 	data = binary.BigEndian.AppendUint32(data, uint32(l.At.Unix()))
 	for _, number := range [...]float64{l.Rate, l.Cost, l.Slots} {
 		data = binary.BigEndian.AppendUint16(data, packNumber(number))
 	}
 	data = append(data, byte(min(math.Round(100*l.Error), math.MaxUint8)))
+	if s := l.Sizing; s.Needed > 0 {
+		whole := func(n int) uint16 { return uint16(min(max(n, 0), math.MaxUint16)) }
+		for _, n := range [...]uint16{whole(s.Needed), whole(s.Members), packNumber(s.Cost), whole(s.Ceiling), packNumber(s.Throughput),
+			whole(int(s.CeilingLeft.Seconds())), whole(int(s.Age.Seconds()))} {
+			data = binary.BigEndian.AppendUint16(data, n)
+		}
+	}
 	return LoadNote + base64.RawURLEncoding.EncodeToString(data)
 }
 
@@ -103,7 +131,22 @@ func ReadLoad(metadata string) (Load, bool) {
 		Rate: number(6), Cost: number(8), Slots: max(math.Round(number(10)), 1), Error: float64(data[12]) / 100,
 		Limit: min(Limit(flags&limitMask), KnownLimit),
 		Keyed: flags&flagKeyed != 0, Failing: flags&flagFailing != 0, Inherited: flags&flagInherited != 0,
+		Sizing: readSizing(data[loadSize:]),
 	}, true
+}
+
+func readSizing(data []byte) Sizing {
+	if len(data) < sizingSize {
+		return Sizing{}
+	}
+	field := func(i int) uint16 { return binary.BigEndian.Uint16(data[2*i:]) }
+	if field(0) == 0 || field(1) == 0 || field(2) == 0 {
+		return Sizing{}
+	}
+	return Sizing{
+		Needed: int(field(0)), Members: int(field(1)), Cost: unpackNumber(field(2)), Ceiling: int(field(3)), Throughput: unpackNumber(field(4)),
+		CeilingLeft: time.Duration(field(5)) * time.Second, Age: time.Duration(field(6)) * time.Second,
+	}
 }
 
 // packNumber returns 1024 × (log₂ x + 32), which covers 2⁻³² to 2³² in steps of 0.07%. 0 stands for 0.

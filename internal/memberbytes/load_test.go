@@ -39,7 +39,24 @@ func TestALoadNoteCoexistsWithTheOtherNotes(t *testing.T) {
 	}
 }
 
+// Released members read the first 13 bytes of a note of at most 64 characters.
+func TestASizingExtendsTheReleasedLoadNote(t *testing.T) {
+	const released, extended = "AQJrSdIAmAB4AIAAAw", "AQJrSdIAmAB4AIAAAwAGAAl8AAAHkAAAPAAB"
+	load := Load{At: time.Unix(1_800_000_000, 0), Rate: 64, Cost: 0.25, Error: 0.03, Slots: 1, Limit: KnownLimit}
+	sized := load
+	sized.Sizing = Sizing{Needed: 6, Members: 9, Cost: 0.5, Ceiling: 7, Throughput: 16, CeilingLeft: time.Minute, Age: time.Second}
+	for text, want := range map[string]Load{released: load, extended: sized, extended[:len(extended)-4]: load} {
+		if got, ok := ReadLoad(LoadNote + text); !ok || got != want {
+			t.Errorf("got %+v from %q, want %+v", got, text, want)
+		}
+	}
+	if load.Note() != LoadNote+released || sized.Note() != LoadNote+extended {
+		t.Errorf("got %q and %q, want %q and %q", load.Note(), sized.Note(), released, extended)
+	}
+}
+
 func FuzzReadLoad(f *testing.F) {
+	f.Add(Load{Sizing: Sizing{Needed: 1, Members: 1, Cost: 1}}.Note())
 	f.Add(Load{Rate: math.Inf(1), Cost: math.NaN(), Slots: -1}.Note())
 	f.Add(LoadNote + "AQ")
 	f.Fuzz(func(t *testing.T, metadata string) {

@@ -8,7 +8,7 @@ package prom
 var (
 	kinds = []string{
 		"joining", "syncing", "elected", "isolated", "vetoed", "fallback", "planned", "assigned", "leading",
-		"lead-failed", "lead-done", "load-unknown", "load-rebalance", "oversized", "resigned", "lead-returned", "leaderless", "led", "lost",
+		"lead-failed", "lead-done", "load-unknown", "load-rebalance", "load-proposal", "oversized", "resigned", "lead-returned", "leaderless", "led", "lost",
 		"data-dropped", "unattached", "closed", "waiting", "revoked", "abandoned", "handler-failed", "produce-failed", "skipped",
 		"dead-lettered", "dead-letter-topic", "partition-stopped", "stalled", "blocked", "held-up", "recovered", "fenced",
 		"acknowledged", "retry-later", "retry-topic", "commit-failed", "fetch-failed", "out-of-range", "recreated",

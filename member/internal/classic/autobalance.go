@@ -10,6 +10,7 @@ import (
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/autobalance"
 	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/groupmeta"
 	"github.com/groupkit/groupkit/member/internal/request"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
@@ -19,6 +20,8 @@ const (
 	readChunk = 10_000
 	// readTimeout is generous, because a request that times out closes the connection of heartbeats.
 	readTimeout = 10 * time.Second
+	// proposalInterval is the least time between two proposals, which repeat because nothing moves.
+	proposalInterval = 5 * time.Minute
 )
 
 // autoBalance applies Owner.AutoBalance until the term ends.
@@ -27,9 +30,10 @@ func (g *Group) autoBalance(t *term, s kgox.Settings) {
 		return
 	}
 	defer g.cfg.Owner.AutoBalance.Forget()
-	defer g.scaler.Forget()
+	defer g.cfg.Owner.Scaler.Resign()
 	ctx := t.Context()
 	var failures int
+	var proposed time.Time
 	for interval := autobalance.Interval(0); xsync.Sleep(ctx, interval); {
 		r := g.lastAdopted()
 		if r == nil {
@@ -38,7 +42,7 @@ func (g *Group) autoBalance(t *term, s kgox.Settings) {
 		interval = readInterval(r.Topics())
 		err := g.readLoad(ctx, r.Topics(), readTimeout)
 		if err == nil {
-			err = g.checkLoad(t, s)
+			err = g.checkLoad(t, s, &proposed)
 		}
 		if err == nil {
 			failures = 0
@@ -48,11 +52,9 @@ func (g *Group) autoBalance(t *term, s kgox.Settings) {
 	}
 }
 
-// Scale implements member.Member.Scale.
-func (g *Group) Scale() (autobalance.Scale, bool) { return g.scaler.Scale() }
-
-// checkLoad triggers a rebalance if the policy finds that it would help.
-func (g *Group) checkLoad(t *term, s kgox.Settings) error {
+// checkLoad triggers a rebalance if the policy finds that it would help. With ObserveOnly it only reports
+// that, and sets proposed to the time.
+func (g *Group) checkLoad(t *term, s kgox.Settings, proposed *time.Time) error {
 	policy, r := g.cfg.Owner.AutoBalance, g.lastAdopted()
 	g.mu.Lock()
 	pending := g.trigger.recompute
@@ -64,27 +66,38 @@ func (g *Group) checkLoad(t *term, s kgox.Settings) error {
 	if !settled {
 		return nil
 	}
-	g.scaler.Update(policy, group)
+	g.cfg.Owner.Scaler.Update(time.Now(), policy, group)
 	proposal, oversized := policy.Check(group)
 	for _, p := range oversized {
 		t.Emit(events.Event{Kind: events.HotPartition, Topic: p.Topic, Partition: p.Partition,
 			Reason: "records arrive faster than its owner can handle them; spread the keys, speed up the handler, or use ByKey"})
 	}
-	if proposal == nil {
+	if proposal == nil || g.cfg.Owner.ObserveOnly() && time.Since(*proposed) < proposalInterval {
 		return nil
 	}
-	decision, err := g.planner.DryRun(t.Context(), r, s, proposal)
+	// The rebalance itself may have used Owner.Unmeasured.
+	protocol := slices.IndexFunc(g.cfg.Protocols, func(p groupmeta.Protocol) bool { return p.Name == r.Protocol().Name })
+	run, err := g.planner.DryRun(t.Context(), g.cfg.Protocols[protocol].Assignor, s, proposal)
 	if g.lastAdopted() != r {
 		return nil
 	}
-	if policy.Decide(decision); decision != nil {
-		t.Emit(events.Event{Kind: events.LoadRebalance, Reason: decision.Reason, Loads: decision.Changes})
-		g.mu.Lock()
-		g.trigger.forLoad = true
-		g.mu.Unlock()
-		g.Replan(decision.Reason)
+	if run.Decision == nil {
+		policy.Decide(nil)
+		return err
 	}
-	return err
+	e := events.Event{Kind: events.LoadRebalance, Reason: run.Decision.Reason, Loads: run.Decision.Changes, Subject: run.Busiest, Moves: run.Moves}
+	if g.cfg.Owner.ObserveOnly() { // the policy is not told, or it would rest after a rebalance that never happens
+		e.Kind, *proposed = events.LoadProposal, time.Now()
+		t.Emit(e)
+		return nil
+	}
+	policy.Decide(run.Decision)
+	t.Emit(e)
+	g.mu.Lock()
+	g.trigger.forLoad = true
+	g.mu.Unlock()
+	g.Replan(e.Reason)
+	return nil
 }
 
 // measuredWeights implements planner.Config.Measured. A new leader has to read the load first.
@@ -134,6 +147,7 @@ func (g *Group) readLoad(ctx context.Context, topics []assign.Topic, timeout tim
 		for _, c := range commits {
 			if to := sample(c.TopicPartition); c.Err == nil {
 				to.Committed, to.Metadata = c.Offset, c.Metadata
+				g.cfg.Owner.Scaler.Inherit(time.Now(), c.Metadata)
 			}
 		}
 	}

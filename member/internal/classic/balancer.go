@@ -131,6 +131,11 @@ func (g *Group) elected(protocol groupmeta.Protocol) *planner.Rebalance {
 		Protocol: protocol, Previous: g.adopted, Announce: g.announces, Settings: g.settings, Channel: g.channel.Load(),
 		Unrevoked: !protocol.Cooperative && !g.membership.eager, // a leader that has just joined cannot know
 	}
+	if owner := g.cfg.Owner; owner != nil && owner.AutoBalance != nil && owner.ObserveOnly() {
+		if in.Unmeasured = true; owner.Unmeasured != nil && owner.Unmeasured.Name() == protocol.Name {
+			in.Protocol.Assignor = owner.Unmeasured
+		}
+	}
 	in.Reasons, in.Recompute = g.trigger.take()
 	g.conversion.probe++ // a group with a leader is classic, whatever a pending probe returns
 	g.leading = g.planner.Begin(in)

@@ -75,8 +75,13 @@ type Owner struct {
 	StoreToken func(t *leadership.Term, owned func() (generation int32, partitions []assign.TopicPartitions), blocked func()) (retry func())
 	// RetryDelay returns how long records wait in a topic before they are due.
 	RetryDelay func(topic string) time.Duration
-	// AutoBalance is nil unless the option is set.
+	// AutoBalance is nil unless the option is set. It requires Scaler and ObserveOnly.
 	AutoBalance *autobalance.Policy
+	Scaler      *autobalance.Scaler
+	// ObserveOnly reports whether the leader assigns as it would without AutoBalance.
+	ObserveOnly func() bool
+	// Unmeasured then replaces the assignor of the protocol that has its name. It may be nil.
+	Unmeasured assign.Assignor
 }
 
 // A Group is one client's membership in a classic group.
@@ -85,7 +90,6 @@ type Group struct {
 	events  *events.Emitter
 	planner *planner.Planner
 	lag     *replan.Lag // nil unless partitions are weighed by lag
-	scaler  autobalance.Scaler
 
 	ctx        context.Context // canceled by Retire; no term starts afterwards
 	cancel     context.CancelCauseFunc

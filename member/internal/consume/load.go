@@ -8,9 +8,10 @@ import (
 	"github.com/groupkit/groupkit/member/internal/meter"
 )
 
-// LoadNote implements commit.Config.Note.
-func LoadNote(p commit.Partition) string {
+// LoadNote returns the partition's note for commit.Config.Note.
+func LoadNote(p commit.Partition, sizing memberbytes.Sizing) string {
 	if load, ok := p.(*partition).meter.Load(time.Now()); ok {
+		load.Sizing = sizing
 		return load.Note()
 	}
 	return ""

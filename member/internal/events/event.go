@@ -26,6 +26,7 @@ const (
 	LeadDone       Kind = "lead-done"
 	LoadUnknown    Kind = "load-unknown"
 	LoadRebalance  Kind = "load-rebalance"
+	LoadProposal   Kind = "load-proposal"
 	HotPartition   Kind = "oversized"
 	Resigned       Kind = "resigned"
 	LeadReturned   Kind = "lead-returned"
@@ -78,6 +79,7 @@ type Event struct {
 	Causes   []Cause
 	Took     time.Duration
 	Loads    []autobalance.Change
+	Moves    []autobalance.Move
 	Assigned []assign.TopicPartitions
 	Data     []byte
 	Leader   bool

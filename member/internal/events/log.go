@@ -9,12 +9,13 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/autobalance"
 	"github.com/groupkit/groupkit/member/internal/shutdown"
 )
 
 // The log format is a stored format: `groupctl group explain --events` reads it.
 
-// maxLogged limits the topics, causes and partition ranges in one log record.
+// maxLogged limits the topics, causes, moves and partition ranges in one log record.
 const maxLogged = 100
 
 // level returns the log level of e. twoStepJoin is true if the first JoinGroup only obtains a member ID
@@ -65,6 +66,9 @@ func (e *Event) attrs(errAttrs func(error) []slog.Attr) []slog.Attr {
 	if len(e.Causes) > 0 {
 		attrs = append(attrs, slog.Any("causes", e.Causes[:min(len(e.Causes), maxLogged)]))
 	}
+	if len(e.Moves) > 0 {
+		attrs = append(attrs, slog.String("moves", formatMoves(e.Moves)))
+	}
 	if e.Took > 0 {
 		attrs = append(attrs, slog.Int64("tookMs", e.Took.Milliseconds()))
 	}
@@ -109,6 +113,18 @@ func (s loggedStats) String() string {
 // which alerts match.
 func (e *Event) isGracefulClose() bool {
 	return errors.Is(e.Err, shutdown.ErrClosed) && (e.Kind == Closed || e.Kind == Resigned || e.Kind == LeadReturned)
+}
+
+// formatMoves formats at most maxLogged moves, as in "orders[3] weight 0.25 from a to b", and counts the rest.
+func formatMoves(moves []autobalance.Move) string {
+	var list []string
+	for _, m := range moves[:min(len(moves), maxLogged)] {
+		list = append(list, fmt.Sprintf("%s[%d] weight %.2g from %s to %s", m.Topic, m.Partition, m.Weight, m.From, m.To))
+	}
+	if omitted := len(moves) - len(list); omitted > 0 {
+		list = append(list, fmt.Sprintf("and %d more", omitted))
+	}
+	return strings.Join(list, ", ")
 }
 
 // formatPartitions formats at most maxLogged ranges, as in "orders[0-2,7] returns[1]", and counts the rest.

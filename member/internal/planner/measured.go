@@ -53,10 +53,23 @@ func (r *Rebalance) Settled() (assign.Group, bool) {
 	return g, true
 }
 
-// DryRun evaluates a proposal with the assignor of an adopted rebalance. It may run concurrently with
-// another rebalance.
-func (p *Planner) DryRun(ctx context.Context, r *Rebalance, s kgox.Settings, proposal *autobalance.Proposal) (*autobalance.Decision, error) {
-	return safecall.Call(ctx, p.load, p.timeout(s), func(context.Context) (*autobalance.Decision, error) {
-		return proposal.Plan(r.in.Protocol.Assignor)
+// A DryRun is the result of evaluating a proposal. Decision is nil if a rebalance would not help.
+type DryRun struct {
+	Decision *autobalance.Decision
+	autobalance.Preview
+}
+
+// DryRun evaluates a proposal with an assignor. It may run concurrently with a rebalance.
+func (p *Planner) DryRun(ctx context.Context, a assign.Assignor, s kgox.Settings, proposal *autobalance.Proposal) (DryRun, error) {
+	return safecall.Call(ctx, p.load, p.timeout(s), func(context.Context) (DryRun, error) {
+		decision, err := proposal.Plan(a)
+		if decision == nil {
+			return DryRun{}, err
+		}
+		preview, err := decision.Preview(a)
+		if err != nil {
+			return DryRun{}, err
+		}
+		return DryRun{decision, preview}, nil
 	})
 }

@@ -23,6 +23,8 @@ type Input struct {
 
 	Reasons   []string // why this member triggered the rebalance
 	Recompute bool     // compute a new target even if the previous one is incomplete
+	// Unmeasured means that Config.Measured is not used.
+	Unmeasured bool
 	// Passive means that the leader cannot trigger rebalances, so nothing may wait for a FollowUp.
 	Passive bool
 	// Announce is called after planning, so that user code can change its result. It may be nil.

@@ -1,0 +1,129 @@
+package autobalance
+
+import (
+	"cmp"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/memberbytes"
+)
+
+var scaleEpoch = time.Unix(1_800_000_000, 0)
+
+// A phase is a constant load, and the estimate at its end.
+type phase struct {
+	seconds, members     int
+	rate, cost           float64
+	backlog              float64
+	newLeader, unlimited bool
+
+	needed int
+	limit  ScaleLimit
+}
+
+func TestScaler(t *testing.T) {
+	calm := phase{seconds: 180, members: 6, rate: 21, cost: 0.2, needed: 6}
+	saturated := []phase{calm,
+		{seconds: 30, members: 6, rate: 21, cost: 0.4, needed: 9},
+		{seconds: 300, members: 9, rate: 21, cost: 0.6, needed: 9},
+		{seconds: 90, members: 9, rate: 21, cost: 0.6, needed: 6, limit: LimitedDownstream}}
+	after := func(first []phase, more ...phase) []phase { return append(first[:len(first):len(first)], more...) }
+	for name, phases := range map[string][]phase{
+		"a higher rate is followed at once": {calm, {seconds: 5, members: 6, rate: 62, cost: 0.2, needed: 17}},
+		"a lower rate is followed after the hold": {
+			{seconds: 100, members: 6, rate: 7, cost: 0.2, needed: 6}, {seconds: 30, members: 6, rate: 7, cost: 0.2, needed: 2}},
+		"a surge or a crash changes nothing": {calm,
+			{seconds: 180, members: 7, rate: 21, cost: 0.2, needed: 6}, {seconds: 180, members: 5, rate: 21, cost: 0.2, needed: 6}},
+		"only a large backlog adds members": {calm,
+			{seconds: 5, members: 6, rate: 21, cost: 0.2, backlog: 1.5, needed: 6}, {seconds: 5, members: 6, rate: 21, cost: 0.2, backlog: 2, needed: 9}},
+		"a higher cost is followed in steps": {calm,
+			{seconds: 30, members: 6, rate: 21, cost: 0.6, needed: 9}, {seconds: 130, members: 9, rate: 21, cost: 0.6, needed: 13}},
+		"cold caches add no members": {calm,
+			{seconds: 300, members: 6, rate: 21, cost: 0.6, newLeader: true, needed: 6}, calm},
+		"cold caches set no ceiling": {calm,
+			{seconds: 30, members: 6, rate: 44, cost: 0.2, needed: 12},
+			{seconds: 300, members: 12, rate: 44, cost: 0.5, needed: 12}, {seconds: 300, members: 12, rate: 44, cost: 0.2, needed: 12}},
+		"unlimited capacity adds no members": {calm,
+			{seconds: 180, members: 6, rate: 62, cost: 0.2, unlimited: true, needed: 6}, {seconds: 5, members: 6, rate: 7, cost: 0.2, unlimited: true, needed: 2}},
+		"the partitions are the limit": {calm, {seconds: 5, members: 6, rate: 500, cost: 0.2, needed: 36, limit: LimitedByPartitions}},
+		"a ceiling survives its leader, and expires": after(saturated,
+			phase{seconds: 800, members: 6, rate: 21, cost: 0.4, newLeader: true, needed: 6, limit: LimitedDownstream},
+			phase{seconds: 100, members: 6, rate: 21, cost: 0.4, needed: 9}),
+		"a trial survives its leader": after(saturated[:2],
+			phase{seconds: 400, members: 9, rate: 21, cost: 0.6, newLeader: true, needed: 6, limit: LimitedDownstream}),
+		"a ceiling ends with the bottleneck":    after(saturated, phase{seconds: 130, members: 6, rate: 29, cost: 0.2, needed: 8}),
+		"a ceiling ends if it costs throughput": after(saturated, phase{seconds: 130, members: 6, rate: 21, cost: 0.6, needed: 9}),
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, now := new(Scaler), scaleEpoch
+			for i, p := range phases {
+				if p.newLeader {
+					note := memberbytes.Load{At: now, Sizing: s.Sizing(now)}.Note()
+					s = new(Scaler)
+					s.Inherit(now, note)
+				}
+				owned := assign.Assignment{"m": {{Topic: "t", Partitions: []int32{int32(p.members)}}}}
+				for range p.seconds / 5 {
+					now = now.Add(5 * time.Second)
+					s.update(now, workload{members: p.members, useful: 36, steady: p.rate * p.cost, backlog: p.backlog, cost: p.cost, limited: !p.unlimited}, owned)
+				}
+				if got, _ := s.Scale(); got.Needed != p.needed || got.Limit != p.limit {
+					t.Fatalf("got %+v after phase %d, want %d members and limit %d", got, i, p.needed, p.limit)
+				}
+			}
+		})
+	}
+}
+
+func TestAScalerRelaysOnlyTheNewestState(t *testing.T) {
+	var s Scaler
+	for _, n := range []int{2, 1, 3} { // minutes old
+		at := scaleEpoch.Add(-time.Duration(n) * time.Minute)
+		s.Inherit(scaleEpoch, memberbytes.Load{At: at, Sizing: memberbytes.Sizing{Needed: n, Members: 1, Cost: 1, Age: time.Second}}.Note())
+	}
+	if got := s.Sizing(scaleEpoch); got.Needed != 1 || got.Age != 61*time.Second {
+		t.Errorf("got %+v, want the state that is 61 s old", got)
+	}
+	if got := s.Sizing(scaleEpoch.Add(relayTime)); got != (memberbytes.Sizing{}) {
+		t.Errorf("got %+v after %s, want nothing", got, relayTime)
+	}
+}
+
+// Each of three members has one partition that keeps it half busy, except for the first.
+func TestScaleOfOneUnusualPartition(t *testing.T) {
+	for name, test := range map[string]struct {
+		rate, lag        int64
+		stuck, unlimited bool
+		want             Scale
+	}{
+		"stuck":               {lag: 1e6, stuck: true, want: Scale{Needed: 3, Work: 1.5}},
+		"backlog":             {lag: 1e6, want: Scale{Needed: 3, Work: 2}},
+		"oversized":           {rate: 1000, want: Scale{Needed: 3, Work: 2, Limit: LimitedByPartitions}},
+		"keyed and unlimited": {rate: 1000, unlimited: true, want: Scale{Needed: 3, Work: 2}},
+	} {
+		g, p, s := assign.Group{Topics: []assign.Topic{{Name: "t", Partitions: 9}}}, New(time.Second), new(Scaler)
+		for n := range 3 {
+			g.Members = append(g.Members, assign.Member{ID: fmt.Sprint("m", n), Topics: []string{"t"}})
+		}
+		for second := int64(0); second <= 60; second += 5 {
+			now, samples := scaleEpoch.Add(time.Duration(second)*time.Second), make([]Sample, 9)
+			for n, rate := range []int64{cmp.Or(test.rate, 10), 10, 10} {
+				load := memberbytes.Load{At: now, Cost: 0.05, Slots: 1, Limit: memberbytes.KnownLimit}
+				if test.unlimited {
+					load.Limit, load.Keyed = memberbytes.NoLimit, true
+				}
+				samples[n] = Sample{End: rate * second, Committed: rate * second, Metadata: g.Members[n].ID + memberbytes.FenceNote + "1" + load.Note()}
+			}
+			if samples[0].End += test.lag; test.stuck {
+				samples[0].Committed = 0
+			}
+			p.Observe(now, Reading{"t": samples})
+			s.Update(now, p, g)
+		}
+		if got, _ := s.Scale(); fmt.Sprintf("%.2v", got) != fmt.Sprintf("%.2v", test.want) {
+			t.Errorf("%s: got %+v, want %+v", name, got, test.want)
+		}
+	}
+}

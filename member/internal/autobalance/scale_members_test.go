@@ -1,0 +1,337 @@
+package autobalance_test
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member"
+	"github.com/groupkit/groupkit/member/membertest"
+)
+
+// This file compares Member.Scale with a scaler that follows lag. Each drives a model of Kubernetes'
+// HorizontalPodAutoscaler, which starts and stops real members in virtual time.
+
+var scaleSeed = flag.Uint64("scale", 0, "run TestAutoscaling with this seed")
+
+const (
+	scalePartitions          = 36
+	minReplicas, maxReplicas = 2, 16
+	recordTime               = 200 * time.Millisecond
+	lagPerReplica            = 50
+)
+
+// A scaleScenario is a load on members that handle one record at a time.
+type scaleScenario struct {
+	name         string
+	members      int
+	from, length time.Duration // results count after from
+	rate         func(at time.Duration, partition int) float64
+	handle       func(d *deployment, p *pod, r *kgo.Record) error // if nil, a record takes recordTime
+	each         func(d *deployment)                              // every second
+
+	// What Member.Scale has to achieve.
+	least, most, rebalances int
+	p99                     float64
+	limit                   member.ScaleLimit // is reported at some time
+}
+
+func scaleScenarios(seed uint64) []scaleScenario {
+	random, weights, total := rand.New(rand.NewPCG(seed, 0)), make([]float64, scalePartitions), 0.0
+	for n := range weights {
+		weights[n] = min(math.Exp(1.2*random.NormFloat64()), 6)
+		total += weights[n]
+	}
+	skewed := func(_ time.Duration, n int) float64 { return 21 * weights[n] / total }
+	even := func(time.Duration, int) float64 { return 21.0 / scalePartitions }
+	database := func(d *deployment, _ *pod, _ *kgo.Record) error {
+		d.connections <- struct{}{}
+		if at := d.now(); at > 5*time.Minute && at < 25*time.Minute {
+			time.Sleep(recordTime * 6 / 10)
+		}
+		time.Sleep(recordTime)
+		<-d.connections
+		return nil
+	}
+	const m, many = time.Minute, math.MaxInt
+	return []scaleScenario{
+		{name: "steady", members: 6, from: 10 * m, length: 60 * m, rate: skewed, least: 6, most: 6, p99: 5},
+		{name: "tripled", members: 3, from: 5 * m, length: 50 * m, least: 3, most: 10, rebalances: 12, p99: 90,
+			rate: func(at time.Duration, _ int) float64 {
+				if at > 10*m && at < 30*m {
+					return 30.0 / scalePartitions
+				}
+				return 10.0 / scalePartitions
+			}},
+		{name: "database", members: 6, from: 5 * m, length: 50 * m, rate: skewed, handle: database, least: 6, most: 9, rebalances: many, limit: member.ScaleLimitDownstream},
+		{name: "leaderloss", members: 6, from: 5 * m, length: 30 * m, rate: skewed, handle: database, least: 6, most: 9, rebalances: many, limit: member.ScaleLimitDownstream,
+			each: func(d *deployment) { // each leader is replaced as soon as it reports the ceiling, at most every 3 minutes
+				if i, s := d.leader(); s.Limit == member.ScaleLimitDownstream && d.now() > d.replaced+3*m {
+					d.replace(i)
+				}
+			}},
+		{name: "poison", members: 6, from: 5 * m, length: 25 * m, rate: even, least: 6, most: 6, rebalances: many,
+			handle: func(_ *deployment, _ *pod, r *kgo.Record) error {
+				if time.Sleep(recordTime); r.Partition == 7 && r.Offset == 200 {
+					return errors.New("poison")
+				}
+				return nil
+			}},
+		{name: "oversized", members: 6, from: 5 * m, length: 25 * m, least: 6, most: 6, rebalances: many, limit: member.ScaleLimitPartitions,
+			rate: func(_ time.Duration, n int) float64 {
+				if n == 7 {
+					return 7
+				}
+				return 0.4
+			}},
+		{name: "cold", members: 6, from: 5 * m, length: 25 * m, rate: even, least: 6, most: 6, rebalances: many,
+			handle: func(d *deployment, p *pod, r *kgo.Record) error {
+				if p.since[r.Partition] == 0 {
+					p.since[r.Partition] = d.now()
+				}
+				if since := p.since[r.Partition]; since > 3*m && d.now() < since+2*m {
+					time.Sleep(2 * recordTime)
+				}
+				time.Sleep(recordTime)
+				return nil
+			},
+			each: func(d *deployment) { // a rolling deploy
+				if d.now() > 6*m && d.now() > d.replaced+45*time.Second && d.pods[0].started < m {
+					d.replace(0)
+				}
+			}},
+	}
+}
+
+func TestAutoscaling(t *testing.T) {
+	if *scaleSeed == 0 {
+		t.Skip("a benchmark: pass -scale with a seed")
+	}
+	for _, s := range scaleScenarios(*scaleSeed) {
+		for _, by := range []string{"lag", "needed"} {
+			t.Run(s.name+"/"+by, func(t *testing.T) {
+				membertest.Test(t, func(t *testing.T, k *membertest.Kafka) {
+					d := &deployment{scaleScenario: s, t: t, k: k, byLag: by == "lag", began: time.Now(), connections: make(chan struct{}, 6)}
+					p99 := d.run(rand.New(rand.NewPCG(*scaleSeed, 99)))
+					least, most, minutes := slices.Min(d.sizes), slices.Max(d.sizes), 0.0
+					for _, n := range d.sizes {
+						minutes += float64(n) / 60
+					}
+					t.Logf("%d to %d members, %.0f member-minutes, %d rebalances, p99 %.1f s", least, most, minutes, d.rebalanced, p99)
+					if d.byLag {
+						return
+					}
+					if least < s.least || most > s.most {
+						t.Errorf("got %d to %d members, want %d to %d", least, most, s.least, s.most)
+					}
+					if d.rebalanced > s.rebalances {
+						t.Errorf("got %d rebalances, want at most %d", d.rebalanced, s.rebalances)
+					}
+					if s.p99 > 0 && p99 > s.p99 {
+						t.Errorf("got a p99 wait of %.1f s, want at most %.0f s", p99, s.p99)
+					}
+					if !d.limitSeen {
+						t.Errorf("got only other limits, want %s", s.limit)
+					}
+				})
+			})
+		}
+	}
+}
+
+type pod struct {
+	*member.Member
+	stop    func()
+	started time.Duration
+	since   [scalePartitions]time.Duration // of the first record; for the handler
+}
+
+type deployment struct {
+	scaleScenario
+	t           *testing.T
+	k           *membertest.Kafka
+	byLag       bool
+	began       time.Time
+	connections chan struct{} // to a database that all members share
+	running     sync.WaitGroup
+
+	pods      []*pod
+	starting  []time.Duration // when each will join
+	replaced  time.Duration
+	needed    int   // the last value, as a query that bridges leader changes returns it
+	desired   []int // by the autoscaler's recent checks
+	sizes     []int // of each second
+	limitSeen bool
+
+	mu         sync.Mutex
+	written    [scalePartitions][]time.Duration
+	handled    [scalePartitions]int
+	waits      []float64
+	generation int32
+	rebalanced int
+}
+
+func (d *deployment) now() time.Duration { return time.Since(d.began) }
+
+// run returns the p99 wait in seconds. A record that is never handled waits until the end.
+func (d *deployment) run(random *rand.Rand) float64 {
+	d.k.CreateTopic("t", scalePartitions)
+	d.starting = make([]time.Duration, d.members)
+	var due [scalePartitions]float64
+	for n := range due {
+		due[n] = -random.ExpFloat64()
+	}
+	for second, tick := 0, time.Tick(time.Second); d.now() < d.length; second++ {
+		for ; len(d.starting) > 0 && d.starting[0] <= d.now(); d.starting = d.starting[1:] {
+			d.start()
+		}
+		if second >= 20 {
+			d.produce(random, &due)
+			if d.each != nil {
+				d.each(d)
+			}
+			if second%15 == 0 {
+				d.autoscale()
+			}
+		}
+		if d.now() >= d.from {
+			d.sizes = append(d.sizes, len(d.pods)+len(d.starting))
+		}
+		<-tick
+	}
+	d.mu.Lock()
+	waits := slices.Clone(d.waits)
+	for n, written := range d.written {
+		for _, at := range written[d.handled[n]:] {
+			waits = append(waits, (d.now() - at).Seconds())
+		}
+	}
+	d.mu.Unlock()
+	for len(d.pods) > 0 {
+		d.stop(0)
+	}
+	d.running.Wait()
+	slices.Sort(waits)
+	return waits[len(waits)*99/100]
+}
+
+// produce writes one second of Poisson arrivals.
+func (d *deployment) produce(random *rand.Rand, due *[scalePartitions]float64) {
+	var records []*kgo.Record
+	d.mu.Lock()
+	for n := range due {
+		for due[n] += d.rate(d.now(), n); due[n] >= 0; due[n] -= random.ExpFloat64() {
+			records, d.written[n] = append(records, &kgo.Record{Topic: "t", Partition: int32(n)}), append(d.written[n], d.now())
+		}
+	}
+	d.mu.Unlock()
+	d.k.ProduceRecords(records...)
+}
+
+// autoscale is one check of a HorizontalPodAutoscaler with the default behavior: a tolerance of 10%, at
+// most a doubling or 4 more pods, and a scale-down window of 300 s. A pod takes 30 s to start.
+func (d *deployment) autoscale() {
+	n, lag := len(d.pods)+len(d.starting), 0
+	d.mu.Lock()
+	for p := range d.written {
+		lag += len(d.written[p]) - d.handled[p]
+	}
+	d.mu.Unlock()
+	_, s := d.leader()
+	d.needed, d.limitSeen = cmp.Or(s.Needed, d.needed), d.limitSeen || s.Limit == d.limit
+	if *trace {
+		d.t.Logf("%4.0f s: %d members, lag %d, needed %d, work %.2f, limit %s", d.now().Seconds(), n, lag, s.Needed, s.Work, s.Limit)
+	}
+	metric := float64(cmp.Or(d.needed, n))
+	if d.byLag {
+		metric = float64(lag) / lagPerReplica
+	}
+	want := min(max(int(math.Ceil(metric)), minReplicas), maxReplicas)
+	if math.Abs(metric/float64(n)-1) <= 0.1 {
+		want = n
+	}
+	d.desired = append(d.desired[max(len(d.desired)-19, 0):], want)
+	for size := n; size < min(want, max(2*n, n+4)); size++ {
+		d.starting = append(d.starting, d.now()+30*time.Second)
+	}
+	for ; n > slices.Max(d.desired); n-- {
+		if len(d.starting) > 0 {
+			d.starting = d.starting[:len(d.starting)-1]
+		} else {
+			d.stop(len(d.pods) - 1)
+		}
+	}
+}
+
+func (d *deployment) leader() (int, member.Scale) {
+	for i, p := range d.pods {
+		if s, ok := p.Scale(); ok {
+			return i, s
+		}
+	}
+	return -1, member.Scale{}
+}
+
+func (d *deployment) start() {
+	cfg := member.Config{Group: "g", Topics: []string{"t"}, AutoBalance: true, Concurrency: 1, MaxBatch: 5, CommitInterval: 3 * time.Second,
+		Client:    append(d.k.Client(), kgo.FetchMaxWait(5*time.Second), kgo.DisableClientMetrics(), kgo.ClientID(fmt.Sprint("m", d.now().Seconds(), "-", len(d.pods)))),
+		OnFailure: func(context.Context, member.Failure) member.Decision { return member.Retry }}
+	cfg.OnEvent = func(e member.Event) {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		if e.Kind == member.EventAssigned && e.Generation > d.generation && d.now() >= d.from && d.now() < d.length {
+			d.generation, d.rebalanced = e.Generation, d.rebalanced+1
+		}
+		if *trace && e.Kind == member.EventLoadRebalance {
+			d.t.Logf("%4.0f s: %s", d.now().Seconds(), e.Reason)
+		}
+	}
+	m, err := member.New(cfg)
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	p := &pod{Member: m, stop: stop, started: d.now()}
+	d.pods = append(d.pods, p)
+	d.running.Go(func() {
+		if err := m.RunUntil(ctx, member.Each(func(_ context.Context, r *kgo.Record) error { return d.consume(p, r) })); err != nil {
+			d.t.Errorf("RunUntil returned %v, want nil", err)
+		}
+	})
+}
+
+func (d *deployment) consume(p *pod, r *kgo.Record) error {
+	if d.handle == nil {
+		time.Sleep(recordTime)
+	} else if err := d.handle(d, p, r); err != nil {
+		return err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if n := r.Partition; int(r.Offset) == d.handled[n] {
+		if d.handled[n]++; d.written[n][r.Offset] >= d.from {
+			d.waits = append(d.waits, (d.now() - d.written[n][r.Offset]).Seconds())
+		}
+	}
+	return nil
+}
+
+func (d *deployment) stop(i int) {
+	d.pods[i].stop()
+	d.pods = slices.Delete(d.pods, i, i+1)
+}
+
+func (d *deployment) replace(i int) {
+	d.stop(i)
+	d.starting, d.replaced = append(d.starting, d.now()+30*time.Second), d.now()
+}
