@@ -43,7 +43,7 @@ func Monitor(group string, options ...Option) member.Monitor {
 		if !retried {
 			ctx, span = t.start(ctx, records)
 			ctx = context.WithValue(ctx, spanKey{}, span)
-			measure.delivered(ctx, records[0].Topic, len(records))
+			measure.delivered(ctx, records)
 		}
 		began, topic := time.Now(), records[0].Topic
 		return ctx, func(call member.HandlerCall) {

@@ -38,13 +38,16 @@
 //	                                               span count once
 //	messaging.process.duration          histogram  seconds per handler call (per record with
 //	                                               member.Each), by groupkit.outcome
+//	groupkit.handler.wait               histogram  seconds from a record's timestamp to its first
+//	                                               attempt; omits retried and replayed records
 //	groupkit.handler.records            counter    finished records, by groupkit.outcome: handled,
 //	                                               skipped or dead-lettered
 //	groupkit.handler.retries            counter    records that were passed to the handler again
 //
 // All have the attributes messaging.destination.name (the topic) and
 // messaging.consumer.group.name. [OnEvent] counts the member's events, and
-// [Watch] adds health, lag and measured load. Client metrics come from kotel.
+// [Watch] adds health, lag, measured load and the members needed. Client
+// metrics come from kotel.
 package otel
 
 import (

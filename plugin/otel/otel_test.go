@@ -401,7 +401,7 @@ func TestHandlersAreMeasured(t *testing.T) {
 				continue
 			}
 			for _, m := range scope.Metrics {
-				if m.Name == "groupkit.events" { // not a handler metric
+				if m.Name == "groupkit.events" || m.Name == "groupkit.handler.wait" { // tested on their own
 					continue
 				}
 				switch data := m.Data.(type) {
@@ -432,6 +432,37 @@ func TestHandlersAreMeasured(t *testing.T) {
 		}
 		if len(got) != len(want) {
 			t.Errorf("got %v, want only %v", got, want)
+		}
+	})
+}
+
+func TestTheWaitIsMeasuredForEachNewRecord(t *testing.T) {
+	test(t, nil, func(t *testing.T, l *lab) {
+		monitor, now := otel.Monitor("billing", l.options()...), time.Now()
+		records := []*kgo.Record{
+			{Topic: "orders", Timestamp: now.Add(-2 * time.Second)},
+			{Topic: "orders", Timestamp: now.Add(-5 * time.Second)},
+			{Topic: "orders", Timestamp: now.Add(time.Minute)}, // the producer's clock is ahead
+			{Topic: "orders", Timestamp: time.UnixMilli(-1)},   // no timestamp
+		}
+		retry, _ := monitor(t.Context(), records)
+		monitor(retry, records)
+		monitor(t.Context(), []*kgo.Record{{Topic: "orders", Partition: -1, Timestamp: now.Add(-time.Hour)}})
+
+		var all metricdata.ResourceMetrics
+		if err := l.reader.Collect(t.Context(), &all); err != nil {
+			t.Fatal(err)
+		}
+		got := ""
+		for _, m := range all.ScopeMetrics[0].Metrics {
+			if data, is := m.Data.(metricdata.Histogram[float64]); is && m.Name == "groupkit.handler.wait" {
+				for _, p := range data.DataPoints {
+					got += fmt.Sprintf("%d in %v s for %s", p.Count, p.Sum, p.Attributes.Encoded(attribute.DefaultEncoder()))
+				}
+			}
+		}
+		if want := "3 in 7 s for messaging.consumer.group.name=billing,messaging.destination.name=orders"; got != want {
+			t.Errorf("got waits %q, want %q", got, want)
 		}
 	})
 }

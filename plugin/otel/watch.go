@@ -17,6 +17,7 @@ import (
 const (
 	healthKey = attribute.Key("groupkit.health") // a member.HealthState
 	causeKey  = attribute.Key("groupkit.cause")  // a member.Blocker
+	reasonKey = attribute.Key("groupkit.reason") // a member.ScaleLimit
 )
 
 var healthStates = []member.HealthState{member.HealthJoining, member.HealthStarting, member.HealthIdle, member.HealthWorking, member.HealthStalled, member.HealthFenced, member.HealthClosed}
@@ -32,10 +33,14 @@ var healthStates = []member.HealthState{member.HealthJoining, member.HealthStart
 //	groupkit.handler.demand   member.PartitionStatus.Demand
 //	groupkit.load.demand      handler calls that must run at once to keep up
 //	groupkit.load.capacity    handler calls that the member can serve at once
+//	groupkit.members.needed   member.Scale.Needed; present only on the leader
+//	groupkit.scale.limited    by groupkit.reason, downstream or partitions: 1 while it is
+//	                          member.Scale.Limit, else 0; present only on the leader
 //
 // The demand and capacity gauges need member.Config.AutoBalance, and are absent until the member
 // has measured its load. groupkit.load.capacity is absent while no limit on concurrent handler
-// calls is known.
+// calls is known. groupkit.members.needed and groupkit.scale.limited need AutoBalance too, and are
+// absent until the leader has an estimate.
 //
 // All gauges have the attribute messaging.consumer.group.name. The groupkit.handler gauges also
 // have messaging.destination.name and messaging.destination.partition.id.
@@ -53,7 +58,9 @@ func Watch(m *member.Member, options ...Option) (metric.Registration, error) {
 	partitionDemand, partitionErr := meter.Float64ObservableGauge("groupkit.handler.demand", calls, metric.WithDescription("Handler calls that must run at once to keep up with the partition."))
 	demand, demandErr := meter.Float64ObservableGauge("groupkit.load.demand", calls, metric.WithDescription("Handler calls that must run at once to keep up with the member's partitions."))
 	capacity, capacityErr := meter.Float64ObservableGauge("groupkit.load.capacity", calls, metric.WithDescription("Handler calls that the member can serve at once."))
-	if err := errors.Join(healthErr, readyErr, lagErr, pausedErr, blockedErr, partitionErr, demandErr, capacityErr); err != nil {
+	needed, neededErr := meter.Int64ObservableGauge("groupkit.members.needed", metric.WithUnit("{member}"), metric.WithDescription("Members that the group needs, as estimated by its leader."))
+	limited, limitedErr := meter.Int64ObservableGauge("groupkit.scale.limited", metric.WithDescription("Whether this bottleneck keeps more members from helping."))
+	if err := errors.Join(healthErr, readyErr, lagErr, pausedErr, blockedErr, partitionErr, demandErr, capacityErr, neededErr, limitedErr); err != nil {
 		return nil, fmt.Errorf("creating the member's gauges: %w", err)
 	}
 	name, _ := m.Client().OptValue(kgo.ConsumerGroup).(string)
@@ -72,6 +79,12 @@ func Watch(m *member.Member, options ...Option) (metric.Registration, error) {
 		if load.Capacity > 0 {
 			to.ObserveFloat64(capacity, load.Capacity, metric.WithAttributes(group))
 		}
+		if scale, known := m.Scale(); known {
+			to.ObserveInt64(needed, int64(scale.Needed), metric.WithAttributes(group))
+			for _, limit := range []member.ScaleLimit{member.ScaleLimitDownstream, member.ScaleLimitPartitions} {
+				to.ObserveInt64(limited, number(limit == scale.Limit), metric.WithAttributes(group, reasonKey.String(limit.String())))
+			}
+		}
 		for _, p := range m.Partitions() {
 			where := metric.WithAttributes(group, semconv.MessagingDestinationName(p.Topic), partitionAttr(p.Partition))
 			to.ObserveInt64(lag, p.Lag, where)
@@ -84,7 +97,7 @@ func Watch(m *member.Member, options ...Option) (metric.Registration, error) {
 			}
 		}
 		return nil
-	}, health, ready, lag, paused, blocked, partitionDemand, demand, capacity)
+	}, health, ready, lag, paused, blocked, partitionDemand, demand, capacity, needed, limited)
 }
 
 func number(is bool) int64 {

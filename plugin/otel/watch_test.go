@@ -102,3 +102,33 @@ func TestWatchShowsTheMeasuredLoad(t *testing.T) {
 		}
 	})
 }
+
+// One record arrives per second in a single partition, and takes two seconds.
+func TestWatchShowsTheScaleWhileLeading(t *testing.T) {
+	test(t, nil, func(t *testing.T, l *lab) {
+		m := l.handle(member.Config{AutoBalance: true, Concurrency: 1},
+			member.Each(func(context.Context, *kgo.Record) error { time.Sleep(2 * time.Second); return nil }))
+		if _, err := otel.Watch(m.Member, l.options()...); err != nil {
+			t.Fatal(err)
+		}
+		check := func(want ...string) {
+			t.Helper()
+			got := slices.DeleteFunc(l.gauges(), func(line string) bool {
+				return !strings.HasPrefix(line, "groupkit.members.") && !strings.HasPrefix(line, "groupkit.scale.")
+			})
+			if !slices.Equal(got, want) {
+				t.Errorf("got gauges %q, want %q", got, want)
+			}
+		}
+		for range 180 {
+			l.Produce("orders", "order")
+			time.Sleep(time.Second)
+		}
+		scale, _ := m.Scale()
+		check(fmt.Sprint("groupkit.members.needed billing = ", scale.Needed), "groupkit.scale.limited partitions billing = 1")
+		if err := m.Stop(); err != nil {
+			t.Fatal(err)
+		}
+		check()
+	})
+}

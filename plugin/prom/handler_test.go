@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -41,6 +42,7 @@ func TestHandlersAreMeasured(t *testing.T) {
 		awaitSeries(t, serve(t, promhttp.HandlerFor(registry, promhttp.HandlerOpts{})),
 			`groupkit_handler_records_total{group="g",outcome="handled",topic="orders"} 3`,
 			`groupkit_handler_records_total{group="g",outcome="dead-lettered",topic="orders"} 1`,
+			`groupkit_handler_wait_seconds_count{group="g",topic="orders"} 4`,
 			`groupkit_handler_retries_total{group="g",topic="orders"} 3`,
 			`groupkit_handler_duration_seconds_count{group="g",outcome="handled",topic="orders"} 3`,
 			`groupkit_handler_duration_seconds_count{group="g",outcome="retried",topic="orders"} 3`,
@@ -48,6 +50,25 @@ func TestHandlersAreMeasured(t *testing.T) {
 			`groupkit_handler_duration_seconds_sum{group="g",outcome="handled",topic="orders"} 0\.06\d*`,
 			`groupkit_handler_duration_seconds_bucket{group="g",outcome="handled",topic="orders",le="0.01"} 0`,
 			`groupkit_handler_duration_seconds_bucket{group="g",outcome="handled",topic="orders",le="0.025"} 3`,
+		)
+	})
+}
+
+func TestTheWaitIsMeasuredForEachNewRecord(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		metrics, registry := prom.New("g"), prometheus.NewPedanticRegistry()
+		registry.MustRegister(metrics)
+		now := time.Now()
+		metrics.Monitor(t.Context(), []*kgo.Record{
+			{Topic: "orders", Timestamp: now.Add(-2 * time.Second)},
+			{Topic: "orders", Timestamp: now.Add(-5 * time.Second)},
+			{Topic: "orders", Timestamp: now.Add(time.Minute)}, // the producer's clock is ahead
+			{Topic: "orders", Timestamp: time.UnixMilli(-1)},   // no timestamp
+		})
+		metrics.Monitor(t.Context(), []*kgo.Record{{Topic: "orders", Partition: -1, Timestamp: now.Add(-time.Hour)}})
+		awaitSeries(t, serve(t, promhttp.HandlerFor(registry, promhttp.HandlerOpts{})),
+			`groupkit_handler_wait_seconds_count{group="g",topic="orders"} 3`,
+			`groupkit_handler_wait_seconds_sum{group="g",topic="orders"} 7`,
 		)
 	})
 }

@@ -51,3 +51,41 @@ func TestLoadIsExportedOnlyIfItIsMeasured(t *testing.T) {
 		})
 	}
 }
+
+// One record arrives per second in a single partition, and takes two seconds.
+func TestOnlyTheLeaderExportsTheScale(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("orders", 1)
+		config := member.Config{Group: "g", Topics: []string{"orders"}, AutoBalance: true, Concurrency: 1}
+		handler := member.Each(func(context.Context, *kgo.Record) error { time.Sleep(2 * time.Second); return nil })
+		members := []*membertest.Member{kafka.Start(config, handler), kafka.Start(config, handler)}
+		for range 180 {
+			kafka.Produce("orders", "order")
+			time.Sleep(time.Second)
+		}
+		for _, m := range members {
+			metrics, registry := prom.New("g"), prometheus.NewPedanticRegistry()
+			metrics.Watch(m.Member)
+			registry.MustRegister(metrics)
+			families, err := registry.Gather()
+			got, want := "", ""
+			for _, family := range families {
+				if name := family.GetName(); name == "groupkit_members_needed" || name == "groupkit_scale_limited" {
+					for _, series := range family.GetMetric() {
+						labels := series.GetLabel()
+						got += fmt.Sprintf("%s %s %v; ", name, labels[len(labels)-1].GetValue(), series.GetGauge().GetValue())
+					}
+				}
+			}
+			if scale, _ := m.Scale(); m.Leading() {
+				want = fmt.Sprintf("groupkit_members_needed g %d; groupkit_scale_limited downstream 0; groupkit_scale_limited partitions 1; ", scale.Needed)
+			}
+			if err != nil || got != want {
+				t.Errorf("leading %v: got %q and error %v, want %q", m.Leading(), got, err, want)
+			}
+		}
+		if members[0].Leading() == members[1].Leading() {
+			t.Errorf("got Leading %v on both members, want one leader", members[0].Leading())
+		}
+	})
+}

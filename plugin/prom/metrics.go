@@ -42,6 +42,11 @@
 //	groupkit_handler_demand              gauge      by "topic" and "partition": member.PartitionStatus.Demand
 //	groupkit_load_demand                 gauge      handler calls that must run at once to keep up
 //	groupkit_load_capacity               gauge      handler calls that the member can serve at once
+//	groupkit_members_needed              gauge      member.Scale.Needed; present only on the leader
+//	groupkit_scale_limited               gauge      by "reason", "downstream" or "partitions": 1 while it is
+//	                                                member.Scale.Limit, else 0; present only on the leader
+//	groupkit_handler_wait_seconds        histogram  by "topic": time from a record's timestamp to its first
+//	                                                attempt; omits retried and replayed records
 //	groupkit_handler_duration_seconds    histogram  by "topic" and "outcome", a member.Outcome: time per handler
 //	                                                call (per record with Each)
 //	groupkit_handler_records_total       counter    by "topic" and "outcome": finished records, which were
@@ -55,7 +60,9 @@
 // until the member has measured its load. groupkit_load_capacity is absent
 // while no limit on concurrent handler calls is known. The leader counts the
 // rebalances that AutoBalance triggers in
-// groupkit_events_total{kind="load-rebalance"}.
+// groupkit_events_total{kind="load-rebalance"}. groupkit_members_needed and
+// groupkit_scale_limited need AutoBalance too, and are absent until the leader
+// has an estimate.
 package prom
 
 import (
@@ -81,6 +88,7 @@ type Metrics struct {
 	moves      prometheus.Counter
 	plans      prometheus.Histogram
 
+	waited  *prometheus.HistogramVec
 	handled *prometheus.HistogramVec
 	records *prometheus.CounterVec
 	retries *prometheus.CounterVec
@@ -88,7 +96,7 @@ type Metrics struct {
 
 	leader, term, generation, owned, leaseLeft, state, health, ready, lag, queued, calls, paused, blocked *prometheus.Desc
 
-	demand, capacity, partitionDemand *prometheus.Desc
+	demand, capacity, partitionDemand, needed, limited *prometheus.Desc
 
 	mu         sync.Mutex
 	member     *member.Member // nil before Watch
@@ -119,6 +127,10 @@ func New(group string) *Metrics {
 			Namespace: "groupkit", Name: "plan_duration_seconds", Help: "Time that this member took to compute an assignment as leader.", ConstLabels: constant,
 			Buckets: prometheus.ExponentialBuckets(0.0005, 4, 9), // to 33 s, about the longest plan that a session allows
 		}),
+		waited: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+			Namespace: "groupkit", Name: "handler_wait_seconds", Help: "Time from a record's timestamp to the start of its first handler call.", ConstLabels: constant,
+			Buckets: []float64{.01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 20, 30, 60, 120, 300, 900, 3600},
+		}, []string{"topic"}),
 		handled: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Namespace: "groupkit", Name: "handler_duration_seconds", Help: "Duration of handler calls, by outcome.", ConstLabels: constant,
 			Buckets: []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 300},
@@ -144,6 +156,8 @@ func New(group string) *Metrics {
 		demand:          gauge("load_demand", "Handler calls that must run at once to keep up with the member's partitions."),
 		capacity:        gauge("load_capacity", "Handler calls that the member can serve at once."),
 		partitionDemand: gauge("handler_demand", "Handler calls that must run at once to keep up with the partition.", "topic", "partition"),
+		needed:          gauge("members_needed", "Members that the group needs, as estimated by its leader."),
+		limited:         gauge("scale_limited", "Whether this bottleneck keeps more members from helping.", "reason"),
 	}
 	m.beginAtZero()
 	return m
@@ -207,10 +221,14 @@ func causesOf(causes []member.Cause) []string {
 }
 
 // Monitor records a handler call; append it to member.Config.Monitors.
-func (m *Metrics) Monitor(_ context.Context, records []*kgo.Record) (context.Context, func(member.HandlerCall)) {
+func (m *Metrics) Monitor(ctx context.Context, records []*kgo.Record) (context.Context, func(member.HandlerCall)) {
 	topic := records[0].Topic
 	m.topicAtZero(topic)
-	return nil, func(call member.HandlerCall) {
+	if ctx.Value(attempted{m}) == nil {
+		m.observeWaits(topic, records)
+		ctx = context.WithValue(ctx, attempted{m}, true)
+	}
+	return ctx, func(call member.HandlerCall) {
 		m.handled.WithLabelValues(topic, string(call.Outcome)).Observe(call.Took.Seconds())
 		if call.Handled > 0 {
 			m.records.WithLabelValues(topic, string(member.OutcomeHandled)).Add(float64(call.Handled))
@@ -224,7 +242,21 @@ func (m *Metrics) Monitor(_ context.Context, records []*kgo.Record) (context.Con
 	}
 }
 
-// Watch enables the health, lease, load and per-partition gauges, which are
+// attempted is the context key that marks retries: they get the context of the first attempt.
+type attempted struct{ by *Metrics }
+
+// observeWaits omits records without a timestamp, and retried or replayed records, which keep their
+// original timestamp.
+func (m *Metrics) observeWaits(topic string, records []*kgo.Record) {
+	waited, now := m.waited.WithLabelValues(topic), time.Now()
+	for _, r := range records {
+		if r.Partition >= 0 && r.Timestamp.UnixMilli() > 0 {
+			waited.Observe(max(0, now.Sub(r.Timestamp).Seconds()))
+		}
+	}
+}
+
+// Watch enables the health, lease, load, scale and per-partition gauges, which are
 // read from the member on each scrape.
 func (m *Metrics) Watch(watched *member.Member) {
 	m.mu.Lock()
@@ -237,13 +269,13 @@ func (m *Metrics) Describe(to chan<- *prometheus.Desc) {
 	for _, c := range m.counters() {
 		c.Describe(to)
 	}
-	for _, d := range []*prometheus.Desc{m.leader, m.term, m.generation, m.owned, m.leaseLeft, m.state, m.health, m.ready, m.lag, m.queued, m.calls, m.paused, m.blocked, m.demand, m.capacity, m.partitionDemand} {
+	for _, d := range []*prometheus.Desc{m.leader, m.term, m.generation, m.owned, m.leaseLeft, m.state, m.health, m.ready, m.lag, m.queued, m.calls, m.paused, m.blocked, m.demand, m.capacity, m.partitionDemand, m.needed, m.limited} {
 		to <- d
 	}
 }
 
 func (m *Metrics) counters() []prometheus.Collector {
-	return []prometheus.Collector{m.rebalances, m.events, m.terms, m.fallbacks, m.missed, m.moves, m.plans, m.handled, m.records, m.retries}
+	return []prometheus.Collector{m.rebalances, m.events, m.terms, m.fallbacks, m.missed, m.moves, m.plans, m.waited, m.handled, m.records, m.retries}
 }
 
 // Collect implements prometheus.Collector.
@@ -289,6 +321,12 @@ func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 	}
 	if load.Capacity > 0 {
 		send(m.capacity, load.Capacity)
+	}
+	if scale, known := watched.Scale(); known {
+		send(m.needed, float64(scale.Needed))
+		for _, limit := range []member.ScaleLimit{member.ScaleLimitDownstream, member.ScaleLimitPartitions} {
+			send(m.limited, number(limit == scale.Limit), limit.String())
+		}
 	}
 	for _, p := range watched.Partitions() {
 		n := strconv.Itoa(int(p.Partition))
