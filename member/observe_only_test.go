@@ -101,3 +101,10 @@ func TestObserveOnlyUsesTheDefaultAssignor(t *testing.T) {
 		}
 	})
 }
+
+func TestObserveOnlyNeedsAutoBalance(t *testing.T) {
+	_, err := member.New(member.Config{Group: "g", Topics: []string{"t"}, ObserveOnly: true})
+	if want := "ObserveOnly has no effect"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want an error with %q", err, want)
+	}
+}

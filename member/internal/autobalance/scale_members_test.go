@@ -39,8 +39,10 @@ type scaleScenario struct {
 	rate         func(at time.Duration, partition int) float64
 	handle       func(d *deployment, p *pod, r *kgo.Record) error // if nil, a record takes recordTime
 	each         func(d *deployment)                              // every second
+	unlimited    bool                                             // Concurrency has its default
+	batches      bool                                             // half of the time of a full batch is per call
 
-	// What Member.Scale has to achieve.
+	// The requirements for Member.Scale.
 	least, most, rebalances int
 	p99                     float64
 	limit                   member.ScaleLimit // is reported at some time
@@ -64,14 +66,29 @@ func scaleScenarios(seed uint64) []scaleScenario {
 		return nil
 	}
 	const m, many = time.Minute, math.MaxInt
+	tripled := func(at time.Duration, _ int) float64 {
+		if at > 10*m && at < 30*m {
+			return 30.0 / scalePartitions
+		}
+		return 10.0 / scalePartitions
+	}
 	return []scaleScenario{
 		{name: "steady", members: 6, from: 10 * m, length: 60 * m, rate: skewed, least: 6, most: 6, p99: 5},
-		{name: "tripled", members: 3, from: 5 * m, length: 50 * m, least: 3, most: 10, rebalances: 12, p99: 90,
-			rate: func(at time.Duration, _ int) float64 {
-				if at > 10*m && at < 30*m {
-					return 30.0 / scalePartitions
+		{name: "tripled", members: 3, from: 5 * m, length: 50 * m, least: 3, most: 10, rebalances: 12, p99: 90, rate: tripled},
+		{name: "pool", members: 3, from: 5 * m, length: 50 * m, least: 3, most: 10, rebalances: 12, p99: 90, rate: tripled, unlimited: true,
+			handle: func(_ *deployment, p *pod, _ *kgo.Record) error {
+				p.pool <- struct{}{}
+				time.Sleep(recordTime)
+				<-p.pool
+				return nil
+			}},
+		{name: "batches", members: 6, from: 5 * m, length: 25 * m, rate: even, batches: true, least: 6, most: 6, rebalances: many},
+		{name: "backlog", members: 6, from: 5 * m, length: 30 * m, least: 6, most: 10, rebalances: 12,
+			rate: func(at time.Duration, n int) float64 {
+				if at == 6*m {
+					return 200
 				}
-				return 10.0 / scalePartitions
+				return even(at, n)
 			}},
 		{name: "database", members: 6, from: 5 * m, length: 50 * m, rate: skewed, handle: database, least: 6, most: 9, rebalances: many, limit: member.ScaleLimitDownstream},
 		{name: "leaderloss", members: 6, from: 5 * m, length: 30 * m, rate: skewed, handle: database, least: 6, most: 9, rebalances: many, limit: member.ScaleLimitDownstream,
@@ -152,6 +169,7 @@ func TestAutoscaling(t *testing.T) {
 type pod struct {
 	*member.Member
 	stop    func()
+	pool    chan struct{}
 	started time.Duration
 	since   [scalePartitions]time.Duration // of the first record; for the handler
 }
@@ -296,15 +314,26 @@ func (d *deployment) start() {
 			d.t.Logf("%4.0f s: %s", d.now().Seconds(), e.Reason)
 		}
 	}
+	if d.unlimited {
+		cfg.Concurrency = 0
+	}
 	m, err := member.New(cfg)
 	if err != nil {
 		d.t.Fatal(err)
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	p := &pod{Member: m, stop: stop, started: d.now()}
+	p := &pod{Member: m, stop: stop, pool: make(chan struct{}, 1), started: d.now()}
 	d.pods = append(d.pods, p)
+	handler := member.Each(func(_ context.Context, r *kgo.Record) error { return d.consume(p, r) })
+	if d.batches {
+		handler = func(_ context.Context, records []*kgo.Record) error {
+			time.Sleep(time.Duration(cfg.MaxBatch+len(records)) * recordTime / 2)
+			d.finish(records...)
+			return nil
+		}
+	}
 	d.running.Go(func() {
-		if err := m.RunUntil(ctx, member.Each(func(_ context.Context, r *kgo.Record) error { return d.consume(p, r) })); err != nil {
+		if err := m.RunUntil(ctx, handler); err != nil {
 			d.t.Errorf("RunUntil returned %v, want nil", err)
 		}
 	})
@@ -316,14 +345,20 @@ func (d *deployment) consume(p *pod, r *kgo.Record) error {
 	} else if err := d.handle(d, p, r); err != nil {
 		return err
 	}
+	d.finish(r)
+	return nil
+}
+
+func (d *deployment) finish(records ...*kgo.Record) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if n := r.Partition; int(r.Offset) == d.handled[n] {
-		if d.handled[n]++; d.written[n][r.Offset] >= d.from {
-			d.waits = append(d.waits, (d.now() - d.written[n][r.Offset]).Seconds())
+	for _, r := range records {
+		if n := r.Partition; int(r.Offset) == d.handled[n] {
+			if d.handled[n]++; d.written[n][r.Offset] >= d.from {
+				d.waits = append(d.waits, (d.now() - d.written[n][r.Offset]).Seconds())
+			}
 		}
 	}
-	return nil
 }
 
 func (d *deployment) stop(i int) {
