@@ -6,23 +6,25 @@ import "github.com/groupkit/groupkit/member/internal/autobalance"
 // autoscaler as the desired number of replicas.
 type Scale struct {
 	// Needed is the number of members that would be about 75% busy. It is at least 1, and at most the
-	// number of partitions. It starts at the size of the group. It rises when that many members would be
-	// over 85% busy, or could not clear the backlog in 10 minutes. It falls when one member fewer would
-	// be under 70% busy, but not within 2 minutes after partitions have moved.
+	// number of partitions. For the first 2 minutes it is the size of the group. It rises when that many
+	// members would be over 85% busy, or could not clear the backlog in 10 minutes. It falls when one
+	// member fewer would be under 70% busy, but not within 2 minutes after partitions have moved.
 	//
 	// If records arrive faster, Needed follows within about 15 s. If they become more expensive, it
 	// rises in steps of half the group, or of 2 members if that is more, and the leader checks that each
 	// step has helped; see [ScaleLimitDownstream]. Because caches may be cold, a higher cost does not
 	// count for 6 minutes after partitions have moved, or for up to 15 minutes if they keep moving.
 	//
-	// While capacity is unlimited, which means that [Load.Capacity] is 0 on all members, Needed does not
-	// rise: nothing shows that another member would help. It falls only as far as the concurrency that
+	// While capacity is unlimited, which means that [Config.Concurrency] is 0 and no member has detected
+	// a bottleneck in its handler, Needed does not change: nothing shows what a member can handle. If
+	// Concurrency is set but no member reaches it, Needed can only fall, as far as the concurrency that
 	// members have already sustained allows.
 	Needed int
 
 	// Work is the number of average members that the load would keep fully busy. It includes the work to
 	// clear the backlog in 10 minutes, except on partitions that are stuck or failing. A partition counts
-	// for no more than one member can give it. While capacity is unlimited, Work is an upper bound.
+	// for no more than one member can give it. Until a member reaches its capacity, Work is only a rough
+	// guess, which takes the highest sustained concurrency as the capacity.
 	Work float64
 
 	// Limit says why more members than Needed would not help, although the group is falling behind.

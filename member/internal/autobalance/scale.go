@@ -54,6 +54,10 @@ const (
 // and members that take over its partitions repeat it, so that the next leader finds it. The zero value
 // is ready for use, also concurrently.
 type Scaler struct {
+	// Bounded means that Config.Concurrency is set, so the group may shrink before a member has reached
+	// its capacity. Otherwise calls that wait for an undetected pool could pass for spare capacity.
+	Bounded bool
+
 	mu    sync.Mutex
 	state memberbytes.Sizing
 	at    time.Time // when a leader last updated state
@@ -62,7 +66,8 @@ type Scaler struct {
 
 // A scaleTerm is the part of a Scaler's state that ends with the leader's term.
 type scaleTerm struct {
-	scale     Scale // zero without an estimate
+	scale     Scale     // zero without an estimate
+	guessedAt time.Time // when the state began without a predecessor's; the first costs are too rough to grow by
 	owned     assign.Assignment
 	movedAt   time.Time
 	settling  time.Time // since when; zero if the group is settled
@@ -123,7 +128,7 @@ func (s *Scaler) update(now time.Time, w workload, owned assign.Assignment) {
 	defer s.mu.Unlock()
 	state, t := &s.state, &s.term
 	if *state = s.sizingLocked(now); state.Needed == 0 {
-		*state = memberbytes.Sizing{Needed: w.members, Members: w.members, Cost: w.cost}
+		*state, t.guessedAt = memberbytes.Sizing{Needed: w.members, Members: w.members, Cost: w.cost}, now
 	}
 	if state.CeilingLeft = min(state.CeilingLeft, ceilingTime) - state.Age; state.CeilingLeft <= 0 {
 		state.Ceiling, state.CeilingLeft = 0, 0
@@ -144,11 +149,11 @@ func (s *Scaler) update(now time.Time, w workload, owned assign.Assignment) {
 	short := steady > margin*highUtilization*size || work > margin*size
 	limit := NotLimited
 	switch {
-	case short && w.limited:
+	case short && w.limited && now.Sub(t.guessedAt) >= holdTime:
 		step := state.Members + max(2, state.Members/2)
 		byRate := membersFor((w.steady + w.backlog) * t.usualCost / w.cost)
 		state.Needed = max(state.Needed, min(wanted, max(step, byRate)))
-	case settled && margin*work < lowUtilization*(size-1):
+	case settled && (w.limited || s.Bounded) && margin*work < lowUtilization*(size-1):
 		state.Needed = wanted
 	}
 	state.Needed = min(state.Needed, max(w.useful, 1))

@@ -14,10 +14,10 @@ var scaleEpoch = time.Unix(1_800_000_000, 0)
 
 // A phase is a constant load, and the estimate at its end.
 type phase struct {
-	seconds, members     int
-	rate, cost           float64
-	backlog              float64
-	newLeader, unlimited bool
+	seconds, members              int
+	rate, cost                    float64
+	backlog                       float64
+	newLeader, unlimited, bounded bool
 
 	needed int
 	limit  ScaleLimit
@@ -45,8 +45,12 @@ func TestScaler(t *testing.T) {
 		"cold caches set no ceiling": {calm,
 			{seconds: 30, members: 6, rate: 44, cost: 0.2, needed: 12},
 			{seconds: 300, members: 12, rate: 44, cost: 0.5, needed: 12}, {seconds: 300, members: 12, rate: 44, cost: 0.2, needed: 12}},
-		"unlimited capacity adds no members": {calm,
-			{seconds: 180, members: 6, rate: 62, cost: 0.2, unlimited: true, needed: 6}, {seconds: 5, members: 6, rate: 7, cost: 0.2, unlimited: true, needed: 2}},
+		"unlimited capacity changes nothing": {calm,
+			{seconds: 180, members: 6, rate: 62, cost: 0.2, unlimited: true, needed: 6}, {seconds: 5, members: 6, rate: 7, cost: 0.2, unlimited: true, needed: 6}},
+		"a Concurrency that is not reached lets the group shrink": {calm,
+			{seconds: 5, members: 6, rate: 7, cost: 0.2, unlimited: true, bounded: true, needed: 2}},
+		"the first costs add no members": {
+			{seconds: 100, members: 6, rate: 21, cost: 0.3, needed: 6}, {seconds: 30, members: 6, rate: 21, cost: 0.3, needed: 9}},
 		"the partitions are the limit": {calm, {seconds: 5, members: 6, rate: 500, cost: 0.2, needed: 36, limit: LimitedByPartitions}},
 		"a ceiling survives its leader, and expires": after(saturated,
 			phase{seconds: 800, members: 6, rate: 21, cost: 0.4, newLeader: true, needed: 6, limit: LimitedDownstream},
@@ -64,6 +68,7 @@ func TestScaler(t *testing.T) {
 					s = new(Scaler)
 					s.Inherit(now, note)
 				}
+				s.Bounded = p.bounded
 				owned := assign.Assignment{"m": {{Topic: "t", Partitions: []int32{int32(p.members)}}}}
 				for range p.seconds / 5 {
 					now = now.Add(5 * time.Second)

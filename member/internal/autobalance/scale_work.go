@@ -16,7 +16,7 @@ type workload struct {
 	err     float64 // the standard error of the rate, as a fraction of it
 	cost    float64 // the seconds for which an average offset occupies a member; 0 if unknown
 
-	limited   bool // a member has reached its capacity; otherwise the work is an upper bound
+	limited   bool // a member has reached its capacity; otherwise its highest concurrency stands in for it
 	oversized bool // a partition needs more than a member can give it
 }
 
