@@ -11,7 +11,10 @@
 //
 //   - It proposes nothing unless a member with a limit on its concurrency is at risk, by
 //     more than the measurement error: for about 10 s if its demand exceeds its
-//     capacity, and for a minute otherwise.
+//     capacity, and for a minute otherwise. Steadily growing lag counts as demand. The
+//     exception is a large backlog, if sharing it out halves the time to catch up.
+//   - A plan causes no more backlog by cold starts than it avoids.
+//   - Any other rebalance balances counts, unless that puts a member at risk.
 //   - It proposes nothing while costs are changing across the group.
 //   - It plans for long-term averages if a topic's rates have not kept their levels for minutes.
 //   - The rebalance uses the weights and the assignor of the dry run.

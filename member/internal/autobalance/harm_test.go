@@ -3,7 +3,10 @@ package autobalance_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
+
+	"github.com/groupkit/groupkit/assign"
 )
 
 // steady returns 15 minutes in which each partition brings the given seconds of work per second.
@@ -63,7 +66,7 @@ func TestFailureModes(t *testing.T) {
 			return 1
 		}}, flat(0.08))},
 		{name: "cold caches", s: steady(scenario{concurrency: 1, cold: 5}, skewed), rebalances: 1},
-		{name: "the leader changes before new owners have figures", s: steady(scenario{concurrency: 1, script: func(w *world) { w.at(45, w.newLeader) }}, skewed),
+		{name: "the leader changes before new owners have figures", s: steady(scenario{concurrency: 1, script: func(w *world) { w.at(70, w.newLeader) }}, skewed),
 			rebalances: 1, check: func(w *world) bool { return w.p99 < 10 }},
 		{name: "cost rises with a member's load", s: steady(scenario{concurrency: 1, crowding: 0.02}, skewed), rebalances: 1},
 		{name: "two oversized partitions on one member", s: steady(one, only(map[int]float64{0: 1.2, 8: 1.2})), rebalances: 1, oversized: 2,
@@ -143,6 +146,55 @@ func TestATroubledMemberIsRelieved(t *testing.T) {
 				y.add(seed, w.result, w.p99 <= 20, "20 s")
 			}
 			y.report(t)
+		})
+	}
+}
+
+// six returns 15 minutes of six members with 36 partitions, and Poisson arrivals.
+func six(s scenario, work func(partition int, at float64) float64) scenario {
+	s.members, s.partitions, s.concurrency, s.poisson = 6, 36, 1, true
+	return steady(s, work)
+}
+
+func TestComparedWithTheDefaultAssignor(t *testing.T) {
+	const even = 0.7 / 6
+	restart := []change{{300, 0}, {310, joins}}
+	for _, test := range []struct {
+		name, want string
+		s          scenario
+		holds      func(on, off *world) bool
+	}{
+		{"caches warm slowly after a restart", "no further moves", six(scenario{cold: 3, coldFor: 150, changes: restart}, flat(even)),
+			func(on, off *world) bool { return on.moves <= off.moves }},
+		{"a deploy under even load", "at most 10% more moves", six(scenario{cold: 5, coldFor: 30, changes: deploy(300, 30, 6)}, flat(even)),
+			func(on, off *world) bool { return 10*on.moves <= 11*off.moves }},
+		{"a member recovers from a hang", "a tenth of the lag at the end", six(scenario{hang: hang{2, 300, 600}}, flat(even)),
+			func(on, off *world) bool { return 10*on.lag() <= off.lag() }},
+		{"a hot partition waits for small batches", "a tenth of the lag at the end", six(scenario{batch: 20, perCall: 0.4, cost: flat(0.005)}, func(n int, _ float64) float64 {
+			if n == 7 {
+				return 2.4
+			}
+			return 0.3
+		}), func(on, off *world) bool { return 10*on.lag() <= off.lag() }},
+		{"an idle topic next to a skewed one", "four idle partitions on each member", six(scenario{split: 12, changes: deploy(300, 30, 2)}, func(n int, _ float64) float64 {
+			if n >= 12 {
+				return 0
+			}
+			return 0.1 + 0.1*float64(n%6)
+		}), func(on, _ *world) bool {
+			return !slices.ContainsFunc(on.group().Members, func(m assign.Member) bool { return len(m.Owned[1].Partitions) != 4 })
+		}},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			for _, seed := range seeds() {
+				s := test.s
+				on := s.run(t, seed)
+				s.off = true
+				if off := s.run(t, seed); !test.holds(on, off) {
+					t.Errorf("seed %d: got %d moves, a lag of %d and the assignment %v; without AutoBalance %d moves and a lag of %d; want %s",
+						seed, on.moves, on.lag(), on.group().Ownership(), off.moves, off.lag(), test.want)
+				}
+			}
 		})
 	}
 }

@@ -2,11 +2,13 @@ package autobalance
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/meter"
 )
 
 const (
@@ -23,19 +25,28 @@ const (
 	maxCatchUp  = 0.1
 )
 
+// unknownCold is assumed until a move has been measured.
+var unknownCold = meter.Cold{Seconds: 120, Factor: 3}
+
 // loads is a snapshot of the estimates for one group. It is immutable.
 type loads struct {
 	topics  map[string][]demand
 	members map[string]*memberLoad
-	mean    float64 // the group's utilization
-	total   float64 // its capacity
-	bursty  float64 // the fraction of the load that is planned for by long-term averages
+	mean    float64    // the group's utilization
+	total   float64    // its capacity
+	bursty  float64    // the fraction of the load that is planned for by long-term averages
+	cold    meter.Cold // of a typical move
+	watched bool       // for long enough to tell bursts from skew
+	limited bool       // a member has shown a limit on its concurrency
 }
 
 // A demand is the load of a partition, in typical members.
 type demand struct {
 	weight, variance float64
 	catchUp          float64 // further weight, for its backlog
+	backlog          float64 // seconds of work that wait for a slot
+	most             float64 // the weight that one member can serve
+	cold             bool
 	excess           float64 // how many times the partition needs what a member can give it, at least
 }
 
@@ -43,13 +54,14 @@ type demand struct {
 type pastSpeed struct{ capacity, at float64 }
 
 type memberLoad struct {
-	capacity float64
-	limit    memberbytes.Limit
-	reports  bool
+	capacity, declared float64
+	limit              memberbytes.Limit
+	reports            bool
 
 	utilization, err float64
 	latest           float64 // the utilization by the rates of the last reading alone
 	backlog          float64 // seconds of work
+	waiting          float64 // the part of the backlog that more capacity would clear
 	drifts           bool    // its costs are changing
 	sick             bool    // most of its partitions fail or are stuck
 }
@@ -67,9 +79,10 @@ func (p *Policy) measure(g assign.Group, owned assign.Assignment) *loads {
 	largest, speeds := 0.0, make(map[string]pastSpeed, len(g.Members))
 	for i := range g.Members {
 		id := g.Members[i].ID
-		m := &memberLoad{capacity: s.capacity(id, declared[id])}
+		m := &memberLoad{capacity: s.capacity(id, declared[id]), declared: declared[id]}
 		if w := s.writers[id]; w != nil {
 			m.limit, m.reports = w.newest.limit, true
+			l.limited = l.limited || m.limit != memberbytes.NoLimit
 		}
 		if past, ok := p.speeds[id]; ok && owned.Count(id) == 0 && p.observed < past.at+linkLifetime {
 			m.capacity = min(m.capacity, past.capacity)
@@ -84,13 +97,15 @@ func (p *Policy) measure(g assign.Group, owned assign.Assignment) *loads {
 	l.total, largest, p.speeds = cmp.Or(l.total, 1), cmp.Or(largest, 1), speeds
 
 	costs, neutral := s.costs(known)
+	l.cold = typicalCold(known)
 	for i, t := range g.Topics {
+		l.watched = l.watched || p.traffic[t.Name].watched()
 		demands := make([]demand, max(t.Partitions, 0))
-		rates, persistence := p.traffic[t.Name].forecast(known[i])
+		rates, variances, persistence := p.traffic[t.Name].forecast(known[i])
 		for n := range min(len(demands), len(known[i])) {
 			part, cost := &known[i][n], costs[i][n]
 			r, rate := part.report, rates[n]
-			d := demand{weight: rate * cost, variance: square(persistence*part.rate.Error()*cost) + square(rate*cost*r.err)}
+			d := demand{weight: rate * cost, variance: variances[n]*square(cost) + square(rate*cost*r.err)}
 			most := largest // a partition cannot be split, so it uses no more than one member or one slot
 			if r.cost > 0 && !r.keyed && r.limit != memberbytes.SuspectedLimit {
 				most /= s.slotsOf(r)
@@ -105,6 +120,9 @@ func (p *Policy) measure(g assign.Group, owned assign.Assignment) *loads {
 				d.weight, d.variance = most, d.variance*square(most/d.weight)
 			}
 			d.catchUp = persistence * min(max(part.lag()-rate*p.usualLag, 0)*cost/catchUpTime, maxCatchUp*d.weight)
+			if d.most, d.cold = most, part.cold; p.waits(part) {
+				d.backlog = p.backlog(part) * cost
+			}
 			demands[n] = d
 		}
 		fillUnknown(demands, known[i])
@@ -121,10 +139,29 @@ func (p *Policy) measure(g assign.Group, owned assign.Assignment) *loads {
 	for i, t := range g.Topics {
 		byName[t.Name] = costs[i]
 	}
-	for id, m := range l.members {
+	for _, member := range g.Members {
+		id, m := member.ID, l.members[member.ID]
+		p.believeLag(l, m, owned[id], byName)
 		p.sum(m, id, owned[id], l.topics, byName)
 	}
 	return l
+}
+
+// typicalCold returns the cold start with the median price.
+func typicalCold(topics [][]partition) meter.Cold {
+	var all []meter.Cold
+	for _, parts := range topics {
+		for i := range parts {
+			if cold := parts[i].context.Cold; cold.Factor >= 1 {
+				all = append(all, cold)
+			}
+		}
+	}
+	if len(all) == 0 {
+		return unknownCold
+	}
+	slices.SortFunc(all, func(a, b meter.Cold) int { return cmp.Compare(a.Price(), b.Price()) })
+	return all[len(all)/2]
 }
 
 // costs returns the seconds for which one offset of each partition occupies a typical member. Partitions
@@ -163,7 +200,7 @@ func fillUnknown(demands []demand, parts []partition) {
 	}
 	for n := range demands {
 		if !isKnown(n) {
-			demands[n] = demand{weight: mean, variance: square(mean)}
+			demands[n] = demand{weight: mean, variance: square(mean), most: math.Inf(1)}
 		}
 	}
 }
@@ -181,6 +218,7 @@ func (p *Policy) sum(m *memberLoad, id string, owned []assign.TopicPartitions, d
 			part, d, cost := &parts[n], demands[n], costs[n]/m.capacity
 			m.utilization, variance = m.utilization+d.weight/m.capacity, variance+d.variance
 			m.latest, m.backlog = m.latest+part.latest*cost, m.backlog+part.lag()*cost
+			m.waiting += d.backlog / m.capacity
 
 			stuck := p.observed-part.movedAt > p.patience
 			switch {
@@ -198,6 +236,27 @@ func (p *Policy) sum(m *memberLoad, id string, owned []assign.TopicPartitions, d
 	m.err = math.Sqrt(variance) / m.capacity
 	m.drifts = m.limit != memberbytes.NoLimit && math.Abs(current-settled) > max(0.12*min(current, settled), 0.05*m.capacity)+math.Sqrt(noise)
 	m.sick = 2*troubled > active
+}
+
+// sharingBacklogs returns a copy of l whose weights leave room to clear all backlogs at the same time.
+func (l *loads) sharingBacklogs() *loads {
+	var backlog float64
+	for _, name := range slices.Sorted(maps.Keys(l.topics)) {
+		for _, d := range l.topics[name] {
+			backlog += d.backlog
+		}
+	}
+	seconds := max(backlog/(l.total*(1-l.mean)), catchUpTime)
+	shared := *l
+	shared.topics = make(map[string][]demand, len(l.topics))
+	for name, demands := range l.topics {
+		demands = slices.Clone(demands)
+		for n, d := range demands {
+			demands[n].catchUp = min(d.backlog/seconds, d.most-d.weight)
+		}
+		shared.topics[name] = demands
+	}
+	return &shared
 }
 
 // apply returns a copy of g with weights and capacities.
@@ -238,8 +297,7 @@ func (l *loads) apply(g assign.Group, owned assign.Assignment) assign.Group {
 			m.MaxPartitions = count
 		}
 	}
-	hasCaps := slices.ContainsFunc(g.Members, func(m assign.Member) bool { return m.MaxPartitions > 0 || m.MaxWeight > 0 })
-	if hasCaps && exceedsCaps(spared) { // assignors rank refusals above caps
+	if hasCaps(g) && exceedsCaps(spared) { // assignors rank refusals above caps
 		return g
 	}
 	return spared

@@ -1,9 +1,11 @@
 package autobalance_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"testing"
@@ -21,84 +23,156 @@ func TestWithRealMembers(t *testing.T) {
 	if *seedCount == 0 {
 		utilizations = utilizations[1:] // the harder one suffices for `make full`
 	}
-	testRegularLoads(t, utilizations, func(s scenario, t *testing.T, _ uint64) (r result) {
-		membertest.Test(t, func(t *testing.T, k *membertest.Kafka) { r = s.runMembers(t, k) })
+	testRegularLoads(t, utilizations, func(s scenario, t *testing.T, seed uint64) (r result) {
+		membertest.Test(t, func(t *testing.T, k *membertest.Kafka) { r = s.runMembers(t, k, seed) })
 		return r
 	})
 }
 
-// runMembers runs an hour of regular arrivals with eight real members, on in-process brokers.
-func (s scenario) runMembers(t *testing.T, k *membertest.Kafka) (r result) {
-	k.CreateTopic("t", s.partitions)
+// runMembers runs the scenario with real members, on in-process brokers.
+func (s scenario) runMembers(t *testing.T, k *membertest.Kafka, seed uint64) (r result) {
+	s = s.withDefaults()
+	cfg := member.Config{Group: "g", AutoBalance: !s.off, Concurrency: s.concurrency, MaxBatch: cmp.Or(s.batch, 5)}
+	if s.arrivals != nil {
+		cfg.CommitInterval = 5 * time.Second // saves CPU
+	}
+	for _, topic := range s.topics() {
+		k.CreateTopic(topic.Name, int(topic.Partitions))
+		cfg.Topics = append(cfg.Topics, topic.Name)
+	}
 	began := time.Now()
 	now := func() float64 { return time.Since(began).Seconds() }
+	sleep := func(seconds float64) { time.Sleep(time.Duration(seconds * float64(time.Second))) }
+	cfg.OnEvent = func(e member.Event) {
+		if *trace && e.Kind == member.EventLoadRebalance {
+			t.Logf("%4.0f s: %s %.2v", now(), e.Reason, e.Loads)
+		}
+	}
+	type state struct {
+		written []float64
+		next    int
+		owner   int
+		moved   float64
+		random  *rand.Rand
+	}
 	var (
 		mu      sync.Mutex
-		waiting = make([][]float64, s.partitions) // when each unhandled record was written
-		next    = make([]int64, s.partitions)
-		owners  = make([]int, s.partitions)
+		parts   = make([]state, s.partitions)
 		waits   []float64
+		stops   []context.CancelFunc
 		running sync.WaitGroup
 	)
-	ctx, stop := context.WithCancel(context.Background())
-	defer stop()
-	for i := range 8 {
-		m, err := member.New(member.Config{Group: "g", Topics: []string{"t"}, AutoBalance: !s.off, Concurrency: s.concurrency, MaxBatch: 5,
-			Client: append(k.Client(), kgo.FetchMaxWait(5*time.Second), kgo.ClientID(fmt.Sprint("m", i)))})
+	for n := range parts {
+		parts[n] = state{owner: -1, random: rand.New(rand.NewPCG(seed, uint64(n)))}
+	}
+	// begin counts the waits of a call's records, unless they are redelivered, and returns its duration.
+	begin := func(id int, records ...*kgo.Record) float64 {
+		mu.Lock()
+		defer mu.Unlock()
+		n, first := int(records[0].Partition), int(records[0].Offset)
+		if records[0].Topic == "u" {
+			n += s.split
+		}
+		p := &parts[n]
+		if first > p.next || first < p.next && s.hang.to == 0 && s.changes == nil {
+			t.Errorf("got offset %d of partition %d, want %d", first, n, p.next)
+		}
+		if p.owner != id && (p.owner >= 0 || id >= s.members) {
+			if p.moved = now(); now() > s.settle {
+				r.moves++
+			}
+		}
+		for p.owner = id; p.next < first+len(records) && now() < s.length; p.next++ {
+			wait := now() - p.written[p.next]
+			if r.longest = max(r.longest, wait); now() > s.settle {
+				waits = append(waits, wait)
+			}
+		}
+		return s.duration(p.random, id, n, len(records), now(), p.moved)
+	}
+	start := func() {
+		id := len(stops)
+		cfg.Client = append(k.Client(), kgo.FetchMaxWait(10*time.Second), kgo.ClientID(fmt.Sprintf("m%02d", id)))
+		m, err := member.New(cfg)
 		if err != nil {
 			t.Fatal(err)
 		}
-		handle := func(_ context.Context, record *kgo.Record) error {
-			n := int(record.Partition)
-			mu.Lock()
-			if record.Offset != next[n] {
-				t.Errorf("got offset %d of partition %d, want %d", record.Offset, n, next[n])
-			} else if wait := now() - waiting[n][0]; ctx.Err() == nil {
-				if r.longest = max(r.longest, wait); now() > s.settle {
-					if waits = append(waits, wait); owners[n] != i {
-						r.moves++
-					}
-				}
-				waiting[n], owners[n] = waiting[n][1:], i
+		handle := func(ctx context.Context, records []*kgo.Record) error {
+			select {
+			case <-time.After(time.Duration(begin(id, records...) * float64(time.Second))):
+				return nil
+			case <-ctx.Done():
+				return ctx.Err()
 			}
-			next[n] = record.Offset + 1
-			mu.Unlock()
-			took := s.cost(n, now())
-			if s.speed != nil {
-				took /= s.speed(i, now())
-			}
-			time.Sleep(time.Duration(took * float64(time.Second)))
-			return nil
 		}
+		handler := member.Handler(handle)
+		if s.batch == 0 {
+			handler = member.Each(func(ctx context.Context, record *kgo.Record) error { return handle(ctx, []*kgo.Record{record}) })
+		}
+		ctx, stop := context.WithCancel(t.Context())
+		stops = append(stops, stop)
 		running.Go(func() {
-			if err := m.RunUntil(ctx, member.Each(handle)); err != nil {
-				t.Errorf("RunUntil returned %v, want nil", err)
+			if err := m.RunUntil(ctx, handler); err != nil && ctx.Err() == nil {
+				t.Errorf("RunUntil returned %v, want it to run until it is stopped", err)
 			}
 		})
 	}
-
-	time.Sleep(time.Duration(s.silence) * time.Second)
-	due := make([]float64, s.partitions)
-	for n := range due {
-		due[n] = math.Mod(float64(n)*0.618, 1)
+	for range s.members {
+		start()
 	}
-	for tick := time.Tick(time.Second); now() < 3600; <-tick {
-		var records []*kgo.Record
-		mu.Lock()
-		for n := range due {
-			for due[n] += s.rate(n, now()); due[n] >= 1; due[n]-- {
-				records, waiting[n] = append(records, &kgo.Record{Topic: "t", Partition: int32(n)}), append(waiting[n], now())
+
+	arrivals, tick, changes := s.arrivals, arrivalTick, s.changes
+	if arrivals == nil {
+		arrivals, tick = s.regularArrivals(), 1
+	}
+	sleep(s.silence)
+	for _, written := range arrivals {
+		for ; len(changes) > 0 && changes[0].at <= now(); changes = changes[1:] {
+			if changes[0].member == joins {
+				start()
+			} else {
+				stops[changes[0].member]()
 			}
 		}
+		records := make([]*kgo.Record, len(written))
+		mu.Lock()
+		for i, n := range written {
+			topic, number := s.locate(n)
+			records[i], parts[n].written = &kgo.Record{Topic: topic, Partition: number}, append(parts[n].written, now())
+		}
 		mu.Unlock()
+		next := now() + tick
 		k.ProduceRecords(records...)
+		sleep(next - now())
 	}
-	stop()
+	for _, stop := range stops {
+		stop()
+	}
 	running.Wait()
-	for _, at := range slices.Concat(waiting...) {
-		waits = append(waits, now()-at)
+	for _, p := range parts {
+		for _, at := range p.written[p.next:] {
+			waits = append(waits, s.length-at)
+		}
 	}
 	slices.Sort(waits)
 	r.p99 = waits[len(waits)*99/100]
 	return r
+}
+
+// regularArrivals returns the partitions of the records of each second.
+func (s scenario) regularArrivals() (arrivals [][]int) {
+	due := make([]float64, s.partitions)
+	for n := range due {
+		due[n] = math.Mod(float64(n)*0.618, 1)
+	}
+	for at := s.silence; at < s.length; at++ {
+		var written []int
+		for n := range due {
+			for due[n] += s.rate(n, at); due[n] >= 1; due[n]-- {
+				written = append(written, n)
+			}
+		}
+		arrivals = append(arrivals, written)
+	}
+	return arrivals
 }

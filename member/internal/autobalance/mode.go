@@ -24,14 +24,14 @@ type Preview struct {
 // Preview returns what a rebalance would do with the assignor that made the decision.
 func (d *Decision) Preview(a assign.Assignor) (Preview, error) {
 	p := d.proposal
-	plan, err := assign.NewReview(p.loads.apply(p.group, p.owned)).Assign(limitMoves(a, d.limit))
+	plan, err := d.loads.assign(d.loads.apply(p.group, p.owned), limitMoves(a, d.limit))
 	if err != nil {
 		return Preview{}, err
 	}
 	var preview Preview
 	highest := -1.0
 	for _, c := range d.Changes {
-		if c.Before > highest && slices.Contains(p.atRisk, c.Member) {
+		if c.Before > highest && slices.Contains(d.inNeed, c.Member) {
 			preview.Busiest, highest = c.Member, c.Before
 		}
 	}

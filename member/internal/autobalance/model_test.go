@@ -22,6 +22,7 @@ import (
 // A scenario is a group and its load. Zero values are 8 members, 64 partitions and an hour.
 type scenario struct {
 	members, partitions int
+	split               int     // if set, the partitions from this one on are a second topic
 	length, settle      float64 // waits and moves count after settle
 	silence             float64 // before the first record
 
@@ -32,22 +33,83 @@ type scenario struct {
 	perCall     float64 // of a batch handler
 	keyed       bool
 
-	rate    func(partition int, at float64) float64
-	cost    func(partition int, at float64) float64
-	speed   func(member int, at float64) float64 // 1 if nil
-	poisson bool
-	noise   float64 // the standard deviation of the logarithm of a call's duration
+	rate     func(partition int, at float64) float64
+	cost     func(partition int, at float64) float64
+	speed    func(member int, at float64) float64 // 1 if nil
+	poisson  bool
+	arrivals [][]int // replaces rate: the partition of each record, for each arrivalTick
+	noise    float64 // the standard deviation of the logarithm of a call's duration
 
-	cold     float64                           // the factor on costs in the first minute after a move
+	cold     float64                           // the factor on costs after a move
+	coldFor  float64                           // how long that lasts; a minute by default
 	crowding float64                           // the increase in cost for each partition of the member
 	fails    func(member int, at float64) bool // at once, and the record is skipped
 	timesOut func(partition int) bool          // a tenth of its calls fail after 3 s, and the record is skipped
 	veto     bool                              // OnPlan keeps the current assignment
 	silent   func(member int) bool             // the member has no AutoBalance
+	changes  []change
+	hang     hang
 	script   func(w *world)
 
 	oracle bool // the assignor gets the true weights, and is consulted every 30 s
-	off    bool // the assignor gets no weights
+	off    bool // the default assignor
+}
+
+// arrivalTick is long, because each tick costs real members a fetch.
+const arrivalTick = 2.5
+
+// A change stops the member with that number, or starts another.
+type change struct {
+	at     float64
+	member int
+}
+
+const joins = -1
+
+// A hang is a time in which the calls of a member do not return.
+type hang struct {
+	member   int
+	from, to float64
+}
+
+func (s scenario) withDefaults() scenario {
+	s.members, s.partitions, s.length = cmp.Or(s.members, 8), cmp.Or(s.partitions, 64), cmp.Or(s.length, 3600)
+	s.split, s.coldFor = cmp.Or(s.split, s.partitions), cmp.Or(s.coldFor, 60)
+	if s.speed == nil {
+		s.speed = func(int, float64) float64 { return 1 }
+	}
+	return s
+}
+
+func (s scenario) topics() []assign.Topic {
+	topics := []assign.Topic{{Name: "t", Partitions: int32(s.split)}}
+	if s.split < s.partitions {
+		topics = append(topics, assign.Topic{Name: "u", Partitions: int32(s.partitions - s.split)})
+	}
+	return topics
+}
+
+// locate returns the topic of partition n, and its number in that topic.
+func (s scenario) locate(n int) (string, int32) {
+	if n >= s.split {
+		return "u", int32(n - s.split)
+	}
+	return "t", int32(n)
+}
+
+// duration returns how long a call takes. moved is when the partition last moved, or 0.
+func (s scenario) duration(random *rand.Rand, member, partition, records int, now, moved float64) float64 {
+	took := (s.perCall + float64(records)*s.cost(partition, now)) / s.speed(member, now)
+	if s.noise > 0 {
+		took *= math.Exp(s.noise*random.NormFloat64() - s.noise*s.noise/2)
+	}
+	if s.cold > 0 && moved > 0 && now < moved+s.coldFor {
+		took *= s.cold
+	}
+	if member == s.hang.member && now >= s.hang.from && now < s.hang.to {
+		took += s.hang.to - now
+	}
+	return took
 }
 
 // A result is what happened after settle.
@@ -134,10 +196,7 @@ func (w *world) every(interval, first float64, do func()) {
 }
 
 func (s scenario) run(t *testing.T, seed uint64) *world {
-	s.members, s.partitions, s.length = cmp.Or(s.members, 8), cmp.Or(s.partitions, 64), cmp.Or(s.length, 3600)
-	if s.speed == nil {
-		s.speed = func(int, float64) float64 { return 1 }
-	}
+	s = s.withDefaults()
 	w := &world{scenario: s, t: t, random: rand.New(rand.NewPCG(seed, 99)), policy: autobalance.New(time.Second)}
 	for range s.members {
 		w.addWorker()
@@ -147,7 +206,19 @@ func (s scenario) run(t *testing.T, seed uint64) *world {
 		w.parts = append(w.parts, p)
 		w.give(p, w.workers[n%s.members])
 	}
-	w.every(1, 1+s.silence, w.produce)
+	if s.arrivals == nil {
+		w.every(1, 1+s.silence, w.produce)
+	}
+	for tick, written := range s.arrivals {
+		w.at(s.silence+float64(tick)*arrivalTick, func() {
+			for _, n := range written {
+				w.write(w.parts[n])
+			}
+		})
+	}
+	for _, c := range s.changes {
+		w.at(c.at, func() { w.change(c.member) })
+	}
 	w.every(1, 1+w.random.Float64(), func() {
 		for _, p := range w.parts {
 			w.commit(p)
@@ -192,6 +263,20 @@ func (w *world) addWorker() {
 func (w *world) join()       { w.addWorker(); w.rebalance() }
 func (w *world) leave(n int) { w.workers[n].gone = true; w.rebalance() }
 
+// change applies a change. The oldest member leads.
+func (w *world) change(member int) {
+	if member == joins {
+		w.join()
+		return
+	}
+	if member == slices.IndexFunc(w.workers, func(m *worker) bool { return !m.gone }) {
+		w.policy = autobalance.New(time.Second)
+	}
+	w.leave(member)
+}
+
+func (w *world) write(p *partition) { p.written = append(p.written, w.now); w.wake(p) }
+
 // newLeader replaces the leader with one that knows nothing.
 func (w *world) newLeader() { w.policy = autobalance.New(time.Second); w.rebalance() }
 
@@ -199,7 +284,7 @@ func (w *world) newLeader() { w.policy = autobalance.New(time.Second); w.rebalan
 func (w *world) produce() {
 	for _, n := range w.random.Perm(len(w.parts)) {
 		p, rate := w.parts[n], w.rate(n, w.now)
-		write := func() { p.written = append(p.written, w.now); w.wake(p) }
+		write := func() { w.write(p) }
 		if !w.poisson {
 			for p.due += rate; p.due >= 1; p.due-- {
 				write()
@@ -238,13 +323,7 @@ func (w *world) dispatch(m *worker) {
 func (w *world) call(m *worker, p *partition) {
 	records := p.written[p.next:min(p.next+max(w.batch, 1), len(p.written))]
 	p.next, p.calls, m.calls = p.next+len(records), p.calls+1, m.calls+1
-	took := (w.perCall + float64(len(records))*w.cost(p.number, w.now)) / w.speed(m.number, w.now) * (1 + w.crowding*float64(m.owned))
-	if w.noise > 0 {
-		took *= math.Exp(w.noise*w.random.NormFloat64() - w.noise*w.noise/2)
-	}
-	if w.cold > 0 && p.since > 0 && w.now < p.since+60 {
-		took *= w.cold
-	}
+	took := w.duration(w.random, m.number, p.number, len(records), w.now, p.since) * (1 + w.crowding*float64(m.owned))
 	failed := w.fails != nil && w.fails(m.number, w.now)
 	if failed {
 		took = 0.001
@@ -289,31 +368,34 @@ func (w *world) commit(p *partition) {
 		return
 	}
 	p.stored.Committed, p.stored.Metadata = int64(p.handled), p.owner.id+memberbytes.FenceNote+"1"
-	if load, ok := p.meter.Load(w.time()); ok && (w.silent == nil || !w.silent(p.owner.number)) {
-		p.stored.Metadata += load.Note()
+	if w.silent == nil || !w.silent(p.owner.number) {
+		p.stored.Metadata += p.meter.Notes(w.time(), memberbytes.Sizing{})
 	}
 }
 
 func (w *world) give(p *partition, m *worker) {
-	p.owner, p.last, p.since, p.meter = m, m, w.now, m.meter.Partition("t")
-	if load, ok := memberbytes.ReadLoad(p.stored.Metadata); ok {
-		p.meter.Inherit(load)
-	}
+	topic, _ := w.locate(p.number)
+	p.owner, p.last, p.since, p.meter = m, m, w.now, m.meter.Partition(topic)
+	p.meter.Inherit(p.stored.Metadata)
 	m.owned++
 	w.wake(p)
 }
 
 func (w *world) group() assign.Group {
-	g := assign.Group{Topics: []assign.Topic{{Name: "t", Partitions: int32(len(w.parts))}}}
+	g := assign.Group{Topics: w.topics()}
 	for _, m := range w.workers {
-		owned := assign.TopicPartitions{Topic: "t"}
-		for _, p := range w.parts {
-			if p.owner == m {
-				owned.Partitions = append(owned.Partitions, int32(p.number))
+		member := assign.Member{ID: m.id}
+		for _, t := range g.Topics {
+			owned := assign.TopicPartitions{Topic: t.Name}
+			for _, p := range w.parts {
+				if topic, n := w.locate(p.number); p.owner == m && topic == t.Name {
+					owned.Partitions = append(owned.Partitions, n)
+				}
 			}
+			member.Topics, member.Owned = append(member.Topics, t.Name), append(member.Owned, owned)
 		}
 		if !m.gone {
-			g.Members = append(g.Members, assign.Member{ID: m.id, Topics: []string{"t"}, Owned: []assign.TopicPartitions{owned}})
+			g.Members = append(g.Members, member)
 		}
 	}
 	return g
@@ -321,6 +403,14 @@ func (w *world) group() assign.Group {
 
 func (w *world) worker(id string) *worker {
 	return w.workers[slices.IndexFunc(w.workers, func(m *worker) bool { return m.id == id })]
+}
+
+// lag returns the number of records that are not handled yet.
+func (w *world) lag() (lag int) {
+	for _, p := range w.parts {
+		lag += len(p.written) - p.handled
+	}
+	return lag
 }
 
 // truth returns the group with the weights and capacities that no user knows.
@@ -347,7 +437,7 @@ func (w *world) observe() {
 	for n, p := range w.parts {
 		samples[n], samples[n].End = p.stored, int64(len(p.written))
 	}
-	w.policy.Observe(w.time(), autobalance.Reading{"t": samples})
+	w.policy.Observe(w.time(), autobalance.Reading{"t": samples[:w.split], "u": samples[w.split:]})
 }
 
 func (w *world) check() {
@@ -410,7 +500,9 @@ func (w *world) rebalance() {
 		g, a := w.group(), assign.Assignor(balanced)
 		if w.oracle {
 			g = w.truth()
-		} else if !w.off {
+		} else if w.off {
+			a = assign.CooperativeSticky()
+		} else {
 			if w.policy.Observed().IsZero() {
 				w.observe()
 			}
@@ -423,9 +515,10 @@ func (w *world) rebalance() {
 		if w.veto {
 			plan = assign.Keep(g)
 		}
-		owners := plan.Assignment.Owners()["t"]
+		owners := plan.Assignment.Owners()
 		for _, p := range w.parts {
-			from, to := p.owner, w.worker(owners[int32(p.number)])
+			topic, n := w.locate(p.number)
+			from, to := p.owner, w.worker(owners[topic][n])
 			if from == to {
 				continue
 			}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/member/internal/estimate"
+	"github.com/groupkit/groupkit/member/internal/meter"
 )
 
 // A Reading is the state of a group's partitions, by topic and partition number.
@@ -43,6 +44,12 @@ type partition struct {
 	movedAt   float64 // when the commit last advanced, or there was no lag
 	failing   bool
 	delayed   bool
+	growth    growth
+	silence   *silence
+
+	context meter.Context
+	cold    bool    // it has moved, and its cost is not measured yet
+	coldAt  float64 // when it last was
 
 	noteAt  time.Time // of the last note, by its writer's clock
 	noted   float64   // when that note was written
@@ -101,10 +108,12 @@ func (p *Policy) Observe(at time.Time, reading Reading) {
 		p.topics[topic] = parts
 		changed := 0
 		for i, s := range samples {
+			parts[i].followSilence(now, s)
 			if parts[i].addOffsets(now, s) {
 				changed++
 			}
 			parts[i].addNote(at, now, elapsed, s)
+			p.followLag(&parts[i])
 		}
 		if p.traffic[topic] == nil {
 			p.traffic[topic] = new(traffic)
@@ -144,6 +153,11 @@ func (p *partition) addNote(at time.Time, now, elapsed float64, s Sample) {
 	age := now - p.noted
 	if s.Committed >= 0 {
 		p.failing = note.Failing && (p.lag() > 0 || age <= staleNote)
+	}
+	if s.Committed >= 0 {
+		if p.context, p.cold = meter.ReadContext(s.Metadata), note.Inherited && age <= staleNote; p.cold {
+			p.coldAt = now
+		}
 	}
 	if !ok {
 		return

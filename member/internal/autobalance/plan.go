@@ -2,6 +2,7 @@ package autobalance
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/groupkit/groupkit/assign"
@@ -9,8 +10,12 @@ import (
 
 // Gains are in typical members.
 const (
-	minGain   = 0.015
-	movePrice = 0.02 // per unit of weight that moves
+	minGain  = 0.015
+	minPrice = 0.02 // per unit of weight that moves
+	// planTime is the seconds for which a plan is expected to fit the load.
+	planTime = 1200
+	// maxTolerance bounds the imbalance that a change of members leaves.
+	maxTolerance = 0.3
 	// enoughGain is the part of the full plan's gain that a plan with fewer moves has to achieve.
 	enoughGain = 0.97
 	maxDryRuns = 6
@@ -26,6 +31,7 @@ type Proposal struct {
 	owned  assign.Assignment
 	loads  *loads
 	atRisk []string // sorted
+	behind []string // with a large backlog; sorted
 }
 
 // A Decision is a rebalance that is predicted to help.
@@ -34,6 +40,8 @@ type Decision struct {
 	Changes []Change // sorted by member
 
 	proposal *Proposal
+	loads    *loads
+	inNeed   []string
 	limit    int // on moves; 0 for none
 }
 
@@ -47,54 +55,79 @@ type Change struct {
 type outcome struct {
 	utilization map[string]float64
 	gain        float64 // the reduction of load above the goal
-	relief      float64 // the same for the members at risk
+	relief      float64 // the same for the members in need
 	moves       int
 	moved       float64 // weight
 
 	// The highest utilization, including backlogs, among the members that give or take load. peakBefore
 	// is reduced by twice its standard error, so that noise does not pass a partition from member to member.
 	peakBefore, peakAfter float64
+
+	// The highest values among the same members, in seconds.
+	catchUpBefore, catchUpAfter float64
+	avoided, caused             float64 // backlog: without the plan, and by its cold starts
 }
 
-// worthwhile reports whether the gain justifies a rebalance.
-func (o outcome) worthwhile(l *loads) bool {
+// movePrice returns the gain that moving one unit of weight has to bring.
+func (l *loads) movePrice() float64 { return minPrice + l.cold.Price()/planTime }
+
+// relieves reports whether the gain justifies a rebalance.
+func (o outcome) relieves(l *loads) bool {
 	if l.mean >= 1 && o.gain < overloadedGain*l.total {
 		return false
 	}
-	return o.relief >= minGain && o.gain >= minGain+movePrice*o.moved && o.peakAfter <= o.peakBefore-minGain
+	return o.relief >= minGain && o.gain >= minGain+l.movePrice()*o.moved && o.peakAfter <= o.peakBefore-minGain && o.caused <= o.avoided
+}
+
+// catchesUp reports whether backlogs would be cleared in half the time.
+func (o outcome) catchesUp(*loads) bool {
+	return o.relief >= minGain && o.catchUpAfter < o.catchUpBefore/2 && o.caused <= o.avoided
 }
 
 // Plan runs the assignor without applying the result. It returns nil if a rebalance would not help.
-func (p *Proposal) Plan(a assign.Assignor) (*Decision, error) {
-	review := assign.NewReview(p.loads.apply(p.group, p.owned))
-	plan, err := review.Assign(a)
+func (p *Proposal) Plan(a assign.Assignor) (d *Decision, err error) {
+	if len(p.atRisk) > 0 {
+		d, err = p.plan(a, p.loads, p.atRisk, outcome.relieves)
+	}
+	if d == nil && err == nil && len(p.behind) > 0 && p.loads.mean < 1 {
+		if d, err = p.plan(a, p.loads.sharingBacklogs(), p.behind, outcome.catchesUp); d != nil {
+			d.Reason += ", and shares out a backlog"
+		}
+	}
+	return d, err
+}
+
+// plan returns the decision that helps the members in need with the fewest moves, or nil.
+func (p *Proposal) plan(a assign.Assignor, l *loads, inNeed []string, helps func(outcome, *loads) bool) (*Decision, error) {
+	g := l.apply(p.group, p.owned)
+	plan, err := l.assign(g, a)
 	if err != nil {
 		return nil, err
 	}
-	best, limit := p.predict(plan.Assignment), 0
+	best, limit := p.predict(l, inNeed, plan.Assignment), 0
 	if b, ok := a.(assign.Balanced); ok && b.MaxMoves == 0 && best.relief >= minGain {
-		for n, runs := len(p.atRisk), 1; n < best.moves && runs < maxDryRuns; n, runs = 2*n, runs+1 {
-			if plan, err = review.Assign(limitMoves(a, n)); err != nil {
+		net := func(o outcome) float64 { return o.gain - l.movePrice()*o.moved }
+		for n, runs, all := len(inNeed), 1, best.moves; n < all && runs < maxDryRuns; n, runs = 2*n, runs+1 {
+			if plan, err = l.assign(g, limitMoves(a, n)); err != nil {
 				return nil, err
 			}
-			if o := p.predict(plan.Assignment); o.gain >= enoughGain*best.gain {
+			o := p.predict(l, inNeed, plan.Assignment)
+			if helps(o, l) && (!helps(best, l) || net(o) >= enoughGain*net(best) && (o.moves < best.moves || enoughGain*net(o) > net(best))) {
 				best, limit = o, n
 			}
 		}
 	}
-	l := p.loads
-	if !best.worthwhile(l) {
+	if !helps(best, l) {
 		return nil, nil
 	}
 
-	d := &Decision{proposal: p, limit: limit}
+	d := &Decision{proposal: p, loads: l, inNeed: inNeed, limit: limit}
 	for _, id := range p.owned.Members() {
-		before, _ := l.utilization(id, p.owned[id])
-		d.Changes = append(d.Changes, Change{id, before, best.utilization[id]})
+		d.Changes = append(d.Changes, Change{id, l.share(id, p.owned[id], nil).steady, best.utilization[id]})
 	}
 	var before, after float64
 	for _, c := range d.Changes {
-		if _, atRisk := slices.BinarySearch(p.atRisk, c.Member); atRisk || c.After > c.Before {
+		if _, atRisk := slices.BinarySearch(inNeed, c.Member); atRisk || c.After > c.Before {
 			before, after = max(before, c.Before), max(after, c.After)
 		}
 	}
@@ -111,8 +144,8 @@ func limitMoves(a assign.Assignor, limit int) assign.Assignor {
 	return a
 }
 
-func (p *Proposal) predict(target assign.Assignment) outcome {
-	l := p.loads
+func (p *Proposal) predict(l *loads, inNeed []string, target assign.Assignment) outcome {
+	owners := p.owned.Owners()
 	goal := min((l.mean+l.risk())/2, 1)
 	harm := func(utilization float64) float64 {
 		if l.mean < 1 && utilization > 1 {
@@ -122,16 +155,17 @@ func (p *Proposal) predict(target assign.Assignment) outcome {
 	}
 	o := outcome{utilization: make(map[string]float64, len(l.members))}
 	for _, id := range p.owned.Members() {
-		before, backlogBefore := l.utilization(id, p.owned[id])
-		after, backlogAfter := l.utilization(id, target[id])
-		gain := (harm(before+backlogBefore) - harm(after+backlogAfter)) * l.members[id].capacity
-		if _, atRisk := slices.BinarySearch(p.atRisk, id); atRisk {
+		before, after := l.share(id, p.owned[id], owners), l.share(id, target[id], owners)
+		gain := (harm(before.steady+before.catchUp) - harm(after.steady+after.catchUp)) * l.members[id].capacity
+		if _, atRisk := slices.BinarySearch(inNeed, id); atRisk {
 			o.relief += gain
 		}
 		if after != before {
-			o.peakBefore, o.peakAfter = max(o.peakBefore, before+backlogBefore-2*l.members[id].err), max(o.peakAfter, after+backlogAfter)
+			o.peakBefore, o.peakAfter = max(o.peakBefore, before.steady+before.catchUp-2*before.err), max(o.peakAfter, after.steady+after.catchUp)
+			o.catchUpBefore, o.catchUpAfter = max(o.catchUpBefore, before.clearing), max(o.catchUpAfter, after.clearing)
+			o.avoided, o.caused = max(o.avoided, before.backlog/2+max(before.steady-1, 0)*planTime), max(o.caused, after.overflow)
 		}
-		o.utilization[id], o.gain = after, o.gain+gain
+		o.utilization[id], o.gain = after.steady, o.gain+gain
 	}
 	for _, move := range assign.Diff(p.owned, target) {
 		o.moves, o.moved = o.moves+1, o.moved+l.topics[move.Topic][move.Partition].weight
@@ -139,16 +173,50 @@ func (p *Proposal) predict(target assign.Assignment) outcome {
 	return o
 }
 
-// utilization returns the load that valid partitions would put on a member: for new records, and to catch up.
-func (l *loads) utilization(id string, partitions []assign.TopicPartitions) (steady, catchUp float64) {
+// A share is the load that some partitions would put on a member, as fractions of its capacity.
+type share struct {
+	steady, err float64 // for new records
+	catchUp     float64
+	moved       float64 // the part of steady that is taken from other members
+
+	// Seconds.
+	backlog  float64
+	overflow float64 // the backlog that cold starts add
+	clearing float64 // until there is no backlog
+}
+
+func (l *loads) share(id string, partitions []assign.TopicPartitions, owners map[string]map[int32]string) (s share) {
+	const minSpare = 0.01 // keeps times finite
+	capacity := l.members[id].capacity
+	var cold, coldBacklog float64
 	for _, tp := range partitions {
 		demands := l.topics[tp.Topic]
 		for _, n := range tp.Partitions {
-			steady, catchUp = steady+demands[n].weight, catchUp+demands[n].catchUp
+			if int(n) >= len(demands) {
+				continue
+			}
+			d, moves := demands[n], owners[tp.Topic][n] != id
+			s.steady, s.catchUp, s.backlog = s.steady+d.weight/capacity, s.catchUp+d.catchUp/capacity, s.backlog+d.backlog/capacity
+			s.err, s.clearing = s.err+d.variance, max(s.clearing, d.backlog/max(d.most-d.weight, minSpare))
+			if moves {
+				s.moved += d.weight / capacity
+			}
+			if moves || d.cold {
+				cold, coldBacklog = cold+d.weight/capacity, coldBacklog+d.backlog/capacity
+			}
 		}
 	}
-	capacity := l.members[id].capacity
-	return steady / capacity, catchUp / capacity
+	s.err = math.Sqrt(s.err) / capacity
+	extra := cold * l.cold.Price()
+	if s.moved > 0 {
+		s.overflow = max(extra-max(l.risk()-s.steady, 0)*l.cold.Seconds, 0)
+	}
+	var lost float64
+	if l.cold != unknownCold { // a mere guess must not keep a backlog where it is
+		lost = min(extra+coldBacklog*(l.cold.Factor-1), l.cold.Price()/l.cold.Factor)
+	}
+	s.clearing = max(s.clearing, (s.backlog+lost)/max(1-s.steady, minSpare))
+	return s
 }
 
 // appliesTo reports whether g is still the group of the proposal.

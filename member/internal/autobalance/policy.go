@@ -28,6 +28,7 @@ const (
 	certainty      = 1.5 // standard errors by which a member must exceed a threshold
 	overloadChecks = 2
 	riskTime       = 60
+	minBacklog     = 60 // seconds of work, below which a backlog is not shared out
 
 	driftPause = 45  // after a member's costs last changed
 	maxPause   = 240 // after which changing costs count as normal
@@ -59,6 +60,7 @@ type Policy struct {
 
 	rest, restEnd float64
 	retryAt       float64
+	silentAt      float64           // before which Silent returns nothing
 	decided       *Decision         // until a rebalance uses it
 	rebalanced    assign.Assignment // before the last decision
 	vetoed        bool              // the rebalance before that one moved nothing, as if OnPlan had vetoed it
@@ -66,8 +68,8 @@ type Policy struct {
 
 // A watch is the recent history of one member.
 type watch struct {
-	overloaded int     // consecutive checks
-	atRisk     float64 // seconds; counts down while it is not
+	overloaded, behind int     // consecutive checks
+	atRisk             float64 // seconds; counts down while it is not
 
 	driftingSince, steadyAt float64
 }
@@ -97,7 +99,7 @@ func (p *Policy) Forget() {
 	clear(p.traffic)
 	p.speeds, p.rebalanced, p.vetoed = nil, nil, false
 	p.epoch, p.observed, p.checked, p.pausedSince = time.Time{}, 0, 0, -1
-	p.watches, p.oversized, p.decided, p.rest, p.restEnd, p.retryAt = nil, nil, nil, 0, 0, 0
+	p.watches, p.oversized, p.decided, p.rest, p.restEnd, p.retryAt, p.silentAt = nil, nil, nil, 0, 0, 0, 0
 }
 
 // Weigh returns the input for a rebalance: a copy of g with weights and capacities, and a or a variant of
@@ -106,11 +108,21 @@ func (p *Policy) Weigh(g assign.Group, a assign.Assignor) (assign.Group, assign.
 	owned := g.Ownership()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	d := p.decided
-	if p.decided = nil; d != nil && d.proposal.appliesTo(g, owned) {
-		return d.proposal.loads.apply(g, owned), limitMoves(a, d.limit)
+	var l *loads
+	var run func(assign.Group, assign.Balanced) (assign.Plan, error)
+	if d := p.decided; d != nil && d.proposal.appliesTo(g, owned) {
+		l, run = d.loads, func(g assign.Group, b assign.Balanced) (assign.Plan, error) {
+			return d.loads.assign(g, limitMoves(b, d.limit))
+		}
+	} else {
+		l = p.measure(g, owned)
+		run = l.reassign
 	}
-	return p.measure(g, owned).apply(g, owned), a
+	p.decided = nil
+	if b, ok := a.(assign.Balanced); ok {
+		a = assign.New(b.Name(), func(g assign.Group) (assign.Plan, error) { return run(g, b) })
+	}
+	return l.apply(g, owned), a
 }
 
 // An Oversized partition needs more than one member can give it.
@@ -135,14 +147,20 @@ func (p *Policy) Check(g assign.Group) (*Proposal, []Oversized) {
 	var overloaded bool
 	for _, id := range slices.Sorted(maps.Keys(l.members)) {
 		m := l.members[id]
-		w := p.watches[id].next(m, l.risk(), now, elapsed)
+		w := p.watches[id].next(m, l, now, elapsed)
 		if watches[id] = w; m.reports {
 			reporting++
 		}
 		if now < w.steadyAt {
 			drifting++
 		}
-		if (w.overloaded >= overloadChecks || w.atRisk >= riskTime) && (now >= w.steadyAt || now > w.driftingSince+maxPause) {
+		if now < w.steadyAt && now <= w.driftingSince+maxPause {
+			continue
+		}
+		if w.behind >= overloadChecks {
+			proposal.behind = append(proposal.behind, id)
+		}
+		if w.overloaded >= overloadChecks || w.atRisk >= riskTime {
 			proposal.atRisk, overloaded = append(proposal.atRisk, id), overloaded || w.overloaded >= overloadChecks
 		}
 	}
@@ -165,7 +183,7 @@ func (p *Policy) Check(g assign.Group) (*Proposal, []Oversized) {
 	if overloaded && !p.vetoed {
 		restEnd = min(restEnd, restEnd-p.rest+overloadRest)
 	}
-	if len(proposal.atRisk) == 0 || now < max(restEnd, p.retryAt) || shared && !p.pausedTooLong(now) {
+	if len(proposal.atRisk)+len(proposal.behind) == 0 || !l.watched || now < max(restEnd, p.retryAt) || shared && !p.pausedTooLong(now) {
 		return nil, oversized
 	}
 	return proposal, oversized
@@ -181,12 +199,15 @@ func (l *loads) risk() float64 {
 	return min(max(minRisk*(1-l.bursty), l.mean+(0.4-0.2*l.bursty)*(1-l.mean)), 1)
 }
 
-func (w watch) next(m *memberLoad, risk, now, elapsed float64) watch {
+func (w watch) next(m *memberLoad, l *loads, now, elapsed float64) watch {
 	least := m.utilization - certainty*m.err
 	if w.overloaded++; m.limit == memberbytes.NoLimit || least <= 1 || m.latest <= 1 || m.backlog < 1 {
 		w.overloaded = 0
 	}
-	if m.limit == memberbytes.KnownLimit && least > risk {
+	if w.behind++; m.limit == memberbytes.NoLimit || m.waiting < max(minBacklog, l.cold.Price()/2, catchUpTime*(1-m.utilization)) {
+		w.behind = 0
+	}
+	if m.limit == memberbytes.KnownLimit && least > l.risk() {
 		w.atRisk = min(w.atRisk+elapsed, riskTime)
 	} else {
 		w.atRisk = max(w.atRisk-2*elapsed, 0)

@@ -1,6 +1,7 @@
 package autobalance_test
 
 import (
+	"cmp"
 	"encoding/base64"
 	"fmt"
 	"math/rand/v2"
@@ -11,6 +12,7 @@ import (
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/member/internal/autobalance"
+	"github.com/groupkit/groupkit/member/internal/meter"
 )
 
 // fourMembers returns a group with eight partitions per topic. Member m<i> owns partitions i and i+4.
@@ -174,5 +176,63 @@ func TestAFailureCountsWhileItsNoteIsFreshOnAnyClock(t *testing.T) {
 				t.Errorf("clock off by %s, after %d s: m0 refuses partitions: got %t, want %t", skew, second, got, want)
 			}
 		}
+	}
+}
+
+// The commits of partition 0 advance more slowly than its end. By its notes, its owner is 20% utilized.
+func TestGrowingLagIsOverloadOnlyIfRecordsWaitForTheirOwner(t *testing.T) {
+	for _, test := range []struct {
+		name                      string
+		failing, idle, cold, want bool
+		stopsAt                   int64
+	}{
+		{name: "waiting", want: true},
+		{name: "failing", failing: true},
+		{name: "paused at times", idle: true},
+		{name: "cold", cold: true},
+		{name: "stuck", stopsAt: 50},
+	} {
+		policy, proposed := autobalance.New(time.Second), false
+		for second := int64(0); second <= 300; second += 5 {
+			at, reading := epoch.Add(time.Duration(second)*time.Second), autobalance.Reading{}
+			for n := range 8 {
+				load, committed := memberbytes.Load{At: at, Rate: 10, Cost: 0.01, Slots: 1, Limit: memberbytes.KnownLimit}, 10*second
+				if n == 0 {
+					load.Failing, load.Inherited, committed = test.failing, test.cold, 5*min(second, cmp.Or(test.stopsAt, second))
+				}
+				reading["t"] = append(reading["t"], autobalance.Sample{End: 10 * second, Committed: committed,
+					Metadata: fmt.Sprint("m", n%4) + memberbytes.FenceNote + "1" + load.Note() + meter.Context{Saturated: !test.idle}.Note()})
+			}
+			policy.Observe(at, reading)
+			proposal, _ := policy.Check(fourMembers("t"))
+			proposed = proposed || proposal != nil
+		}
+		if proposed != test.want {
+			t.Errorf("%s: got a proposal: %t, want %t", test.name, proposed, test.want)
+		}
+	}
+}
+
+// m0 measures, m1 has no AutoBalance, m2 is another client, and m3 has no records.
+func TestMembersWithoutMeasurementsAreReportedOnceAnHour(t *testing.T) {
+	policy := autobalance.New(time.Second)
+	var got []string
+	for second := int64(0); second <= 4000; second += 5 {
+		at, reading := epoch.Add(time.Duration(second)*time.Second), autobalance.Reading{}
+		for n := range 8 {
+			reading["t"] = append(reading["t"], []autobalance.Sample{
+				{End: second, Committed: second, Metadata: "m0" + memberbytes.FenceNote + "1" + memberbytes.Load{At: at, Cost: 0.01}.Note()},
+				{End: second, Committed: second, Metadata: "m1" + memberbytes.FenceNote + "1"},
+				{End: second, Committed: second},
+				{End: 7, Committed: 7},
+			}[n%4])
+		}
+		policy.Observe(at, reading)
+		if silent := policy.Silent(fourMembers("t")); silent != nil {
+			got = append(got, fmt.Sprint(second, silent))
+		}
+	}
+	if want := []string{"65 [m1 m2]", "3665 [m1 m2]"}; !slices.Equal(got, want) {
+		t.Errorf("got the reports %q, want %q", got, want)
 	}
 }

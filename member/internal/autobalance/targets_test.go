@@ -30,6 +30,14 @@ func seeds() (list []uint64) {
 	return list
 }
 
+// seedsOr returns the usual seeds, unless -seeds is set.
+func seedsOr(usual ...uint64) []uint64 {
+	if *seedCount == 0 {
+		return usual
+	}
+	return seeds()
+}
+
 // A shape says how a load is uneven.
 type shape struct {
 	name       string

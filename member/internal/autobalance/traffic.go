@@ -8,7 +8,8 @@ import (
 
 // A plan is made for the next minutes. If a topic's rates change and then stay, the current rates predict
 // those minutes best. If its traffic comes in bursts, the long-term averages do, and a plan that fits one
-// burst is worse than none. The leader learns which is the case by checking both predictions.
+// burst is worse than none. The leader learns which is the case by checking both predictions. That
+// takes minutes, so it also watches how much the partitions' shares of the traffic fluctuate.
 
 // Times are in seconds.
 const (
@@ -18,11 +19,16 @@ const (
 
 	// maxGrowth is the change in a topic's traffic up to which its partitions are assumed to keep their shares.
 	maxGrowth = 1.3
+
+	windowTime = 14 // at least; three readings
+	// Traffic is steady up to the first volatility, and bursty from the second.
+	steadyVolatility, burstyVolatility = 0.03, 0.08
 )
 
 // A history is the long-term traffic of a partition.
 type history struct {
-	average, age float64
+	average, age     float64
+	window, previous float64 // offsets in the current window, and in the last one
 
 	// The current prediction.
 	rate, base        float64 // the rate and the average when it was made
@@ -35,6 +41,45 @@ type traffic struct {
 
 	// Sums over the checks, of the differences from the average: predicted × actual, predicted², actual².
 	product, predicted, actual, checks float64
+
+	windowAt float64 // when the current window began
+	// The number of recent windows, the sum and maximum of their volatilities, and the variance of that sum.
+	windows, sum, peak, variance float64
+}
+
+// endWindow measures the volatility of a window: the squared change in the partitions' shares that chance
+// does not explain, relative to the squared shares.
+func (t *traffic) endWindow(parts []partition, now float64) {
+	var total, previous, change, size, variance float64
+	for i := range parts {
+		total, previous = total+parts[i].history.window, previous+parts[i].history.previous
+	}
+	for i := range parts {
+		h := &parts[i].history
+		if total > 0 && previous > 0 {
+			a, b := h.window/total, h.previous/previous
+			chance := a/total + b/previous
+			change, size, variance = change+square(a-b)-chance, size+(a*a+b*b)/2, variance+square(chance)
+		}
+		h.window, h.previous = 0, h.window
+	}
+	if size > 0 {
+		keep, volatility := math.Exp((t.windowAt-now)/averageTime), min(change/size, 1)
+		t.windows, t.sum, t.peak = t.windows*keep+1, t.sum*keep+volatility, max(t.peak*keep, volatility)
+		t.variance = t.variance*keep*keep + variance/square(size)
+	}
+	t.windowAt = now
+}
+
+// watched reports whether bursts would have shown by now: after two comparisons, or 30 to 45 s of traffic.
+func (t *traffic) watched() bool { return t != nil && t.windows > 1 }
+
+// volatility returns a low estimate of the mean. It leaves out the highest, because traffic may shift once.
+func (t *traffic) volatility() float64 {
+	if t.windows > 4 {
+		return (t.sum - t.peak - math.Sqrt(t.variance)) / (t.windows - 1)
+	}
+	return (t.sum - math.Sqrt(t.variance)) / max(t.windows, 1)
 }
 
 // add takes in a reading. changed is the number of partitions whose rate has just changed.
@@ -44,8 +89,12 @@ func (t *traffic) add(parts []partition, changed int, now, elapsed float64) {
 	t.product, t.predicted, t.actual, t.checks = t.product*keep, t.predicted*keep, t.actual*keep, t.checks*keep
 	for i := range parts {
 		if p := &parts[i]; p.endAt == now && p.span > 0 {
+			p.history.window += p.latest * p.span
 			t.check(p, i)
 		}
+	}
+	if now >= t.windowAt+windowTime {
+		t.endWindow(parts, now)
 	}
 }
 
@@ -90,10 +139,10 @@ func (t *traffic) check(p *partition, n int) {
 	}
 }
 
-// forecast returns the rates to plan with, and how far they follow the current rates, from 0 to 1.
-func (t *traffic) forecast(parts []partition) (rates []float64, persistence float64) {
+// forecast returns the rates to plan with, their variances, and how far they follow the current rates, from 0 to 1.
+func (t *traffic) forecast(parts []partition) (rates, variances []float64, persistence float64) {
 	if t == nil {
-		return nil, 1
+		return nil, nil, 1
 	}
 	var mean, scatter, prior float64
 	for i := range parts {
@@ -101,19 +150,22 @@ func (t *traffic) forecast(parts []partition) (rates []float64, persistence floa
 	}
 	for i := range parts {
 		average := parts[i].history.average
-		scatter, prior = scatter+square(average-mean)/float64(len(parts)), prior+2*square(average)
+		scatter, prior = scatter+square(average-mean)/float64(len(parts)), prior+0.5*square(average)
 	}
 	// Until there is evidence, changes are expected to last.
 	persistence = min(max(((t.product+prior+1e-9)/(t.predicted+prior+1e-9)-0.3)/0.4, 0), 1)
-	rates = make([]float64, len(parts))
+	persistence = min(persistence, max((burstyVolatility-t.volatility())/(burstyVolatility-steadyVolatility), 0))
+	rates, variances = make([]float64, len(parts)), make([]float64, len(parts))
 	for i := range parts {
 		p := &parts[i]
-		if rates[i] = p.rate.Value(); persistence < 1 && p.history.age > 0 {
+		if rates[i], variances[i] = p.rate.Value(), square(persistence*p.rate.Error()); persistence < 1 && p.history.age > 0 {
 			// Bursts also make the averages differ by chance.
-			chance := t.actual / t.checks * forecastTime / min(max(p.history.age, forecastTime), 2*averageTime)
-			average := mean + (p.history.average-mean)*max(1-chance/(scatter+1e-9), 0)
+			chance := (t.actual + scatter) / (t.checks + 1) * forecastTime / min(max(p.history.age, forecastTime), 2*averageTime)
+			trust := max(1-chance/(scatter+1e-9), 0)
+			average := mean + (p.history.average-mean)*trust
+			variances[i] += square(1-persistence) * min(chance, scatter)
 			rates[i] = average + persistence*(rates[i]-average)
 		}
 	}
-	return rates, persistence
+	return rates, variances, persistence
 }

@@ -10,19 +10,11 @@ import (
 
 // LoadNote returns the partition's note for commit.Config.Note.
 func LoadNote(p commit.Partition, sizing memberbytes.Sizing) string {
-	if load, ok := p.(*partition).meter.Load(time.Now()); ok {
-		load.Sizing = sizing
-		return load.Note()
-	}
-	return ""
+	return p.(*partition).meter.Notes(time.Now(), sizing)
 }
 
 // InheritLoad implements commit.Config.Stored.
-func InheritLoad(p commit.Partition, metadata string) {
-	if load, ok := memberbytes.ReadLoad(metadata); ok {
-		p.(*partition).meter.Inherit(load)
-	}
-}
+func InheritLoad(p commit.Partition, metadata string) { p.(*partition).meter.Inherit(metadata) }
 
 // meterArrivalsLocked passes the partition's totals to its meter.
 func (p *partition) meterArrivalsLocked(now time.Time) {

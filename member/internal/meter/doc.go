@@ -10,8 +10,9 @@
 // record in a full batch, plus its share of failed calls. If the handler hides a
 // limit, such as a connection pool or the CPU, the time spent waiting for it is not cost.
 //
-// A partition that another member has measured keeps that cost for its first 75 s here,
-// while caches are cold.
+// A partition that another member has measured keeps that cost while caches are cold: for
+// 75 s, and longer if its cost is still higher. The extra work of that time is the price
+// of a move, which each owner passes on to the next.
 //
 // The package does no I/O, reads no clock and starts no goroutine. One mutex guards a
 // [Meter] and its partitions, and nothing is called while it is held. A limited number of

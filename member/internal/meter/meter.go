@@ -17,6 +17,8 @@ const (
 	// minStep is how many seconds of records a step of a call should cover.
 	minStep   = 0.002
 	maxStride = 1 << 16
+	// saturation is the fraction of its slots from which a member counts as always busy.
+	saturation = 0.9
 )
 
 // Config describes a member; see member.Config.
@@ -43,6 +45,7 @@ type Meter struct {
 	second  float64   // when the current second began
 	timed   int       // in that second
 	resumed bool      // after a pause in timing, and calls that began during the pause are still running
+	busy    float64   // the recent fraction of the slots that were in use
 	limit   limit
 	perCall map[string]*float64 // by topic: the latest per-call cost that a partition could determine
 }
@@ -75,6 +78,9 @@ func (m *Meter) advance(now float64) {
 		for i, slots := range m.limit.counts {
 			m.shared[i] += each * float64(min(slots, n))
 		}
+	}
+	if len(m.flight) > 0 || m.timed < maxTimed { // otherwise calls may run without being timed
+		m.busy += (min(float64(len(m.flight))/float64(m.limit.slots), 1) - m.busy) * min((now-m.now)/recentSeconds, 1)
 	}
 	if m.now = now; now >= m.second+1 {
 		m.limit.update(now - m.second)

@@ -182,26 +182,61 @@ func TestHandlersThatOnlySleepHaveNoLimit(t *testing.T) {
 }
 
 func TestAMovedPartitionReportsItsOldCostWhileCachesAreCold(t *testing.T) {
-	now := time.Unix(0, 0)
-	p := meter.New(meter.Config{Concurrency: 1}, now).Partition("t")
-	p.Inherit(memberbytes.Load{Rate: 1, Cost: 0.1, Slots: 1})
-	work := func(seconds int, takes time.Duration) memberbytes.Load {
-		for range seconds {
-			p.Begin(now).End(now.Add(takes), meter.Result{Handled: 1, Single: true})
+	const old = 0.125
+	none := meter.Cold{Factor: 1}
+	for _, test := range []struct {
+		name         string
+		known        meter.Cold
+		coldFor      int     // seconds in which a record costs four times as much
+		cost         float64 // afterwards
+		until, price float64 // seconds; both within 10%
+	}{
+		{name: "no cold start", cost: old, until: 75},
+		{name: "a short one", coldFor: 30, cost: old, until: 75, price: 90},
+		{name: "a long one", coldFor: 180, cost: old, until: 180, price: 540},
+		{name: "a very long one", coldFor: 400, cost: old, until: 240, price: 1200},
+		{name: "a very long one again", known: meter.Cold{Seconds: 400, Factor: 4}, coldFor: 400, cost: old, until: 400, price: 1200},
+		{name: "caches are no longer cold", known: meter.Cold{Seconds: 400, Factor: 4}, cost: old, until: 75},
+		{name: "a slow member", cost: 2 * old, until: 240},
+		{name: "a slow member, and moves were free", known: none, cost: 2 * old, until: 75},
+	} {
+		now := time.Unix(0, 0)
+		p := meter.New(meter.Config{Concurrency: 1}, now).Partition("t")
+		p.Inherit(memberbytes.Load{Rate: 1, Cost: old, Slots: 1}.Note() + meter.Context{Cold: test.known}.Note())
+		var until float64
+		for second := range 600 {
+			cost := test.cost
+			if second < test.coldFor {
+				cost *= 4
+			}
+			p.Begin(now).End(now.Add(time.Duration(cost*float64(time.Second))), meter.Result{Handled: 1, Single: true})
 			now = now.Add(time.Second)
+			if load, _ := p.Load(now); load.Inherited && load.Cost == old {
+				until++
+			}
+			if _, demand := p.Demand(); second == 20 && math.Abs(demand-cost) > 0.01 {
+				t.Errorf("%s: got a demand of %.2f, want %.2f, as measured on this member", test.name, demand, cost)
+			}
 		}
-		load, _ := p.Load(now)
-		return load
+		notes := p.Notes(now, memberbytes.Sizing{})
+		load, _ := memberbytes.ReadLoad(notes)
+		price := meter.ReadContext(notes).Cold.Price()
+		if math.Abs(until-test.until) > 0.1*test.until || math.Abs(price-test.price) > 0.1*test.price || math.Abs(load.Cost-test.cost) > 0.01 {
+			t.Errorf("%s: got the old cost for %.0f s, then %.3f and a price of %.0f s; want %.0f s, %.3f and %.0f s", test.name, until, load.Cost, price, test.until, test.cost, test.price)
+		}
 	}
-	if load := work(70, 500*time.Millisecond); load.Cost != 0.1 || !load.Inherited {
-		t.Errorf("got %+v after 70 s, want the inherited cost of 0.1", load)
-	}
-	if _, demand := p.Demand(); math.Abs(demand-0.5) > 0.01 {
-		t.Errorf("got a demand of %.2f, want 0.5, as measured on this member", demand)
-	}
-	if load := work(20, 200*time.Millisecond); math.Abs(load.Cost-0.2) > 0.01 || load.Inherited {
-		t.Errorf("got %+v after 90 s, want a measured cost of 0.2", load)
-	}
+}
+
+func FuzzReadContext(f *testing.F) {
+	f.Add(meter.Context{Cold: meter.Cold{Seconds: 120, Factor: 3}, Saturated: true}.Note() + ",9" + memberbytes.PartitionsNote + "4")
+	f.Add(" groupkit.meter=65535,65535,0")
+	f.Add(" groupkit.meter=-1,NaN")
+	f.Fuzz(func(t *testing.T, metadata string) {
+		c := meter.ReadContext(metadata)
+		if price := c.Cold.Price(); !(price >= 0 && price < 1e6) || meter.ReadContext(c.Note()) != c {
+			t.Errorf("got %+v, want a bounded price, and the same from its own note %q", c, c.Note())
+		}
+	})
 }
 
 // Calls that overlap evenly end in order, as those of a saturated queue do.

@@ -11,8 +11,6 @@ import (
 )
 
 const (
-	// coldSeconds is how long the cost of a partition that has moved is not measured.
-	coldSeconds = 75
 	// sampleSeconds is the minimum time between two samples of the cost.
 	sampleSeconds = 2
 	// largeBatch is the size of a full batch if there is no MaxBatch.
@@ -37,6 +35,7 @@ type Partition struct {
 	service, records float64 // since sampled
 	started, sampled float64 // -1 before the first step
 	inherited        *memberbytes.Load
+	start            coldStart
 
 	rate    estimate.Mean
 	arrived Arrivals
@@ -56,12 +55,14 @@ func (m *Meter) Partition(topic string) *Partition {
 	return p
 }
 
-// Inherit provides the load that the previous owner reported.
-func (p *Partition) Inherit(load memberbytes.Load) {
+// Inherit provides the offset metadata that the previous owner committed.
+func (p *Partition) Inherit(metadata string) {
+	load, _ := memberbytes.ReadLoad(metadata)
 	p.meter.mu.Lock()
 	defer p.meter.mu.Unlock()
 	if load.Cost > 0 && p.inherited == nil {
 		p.inherited, p.cost = &load, estimate.Mean{Kind: estimate.Duration}
+		p.start = coldStart{active: true, known: ReadContext(metadata).Cold}
 	}
 }
 
@@ -87,6 +88,19 @@ func (p *Partition) Arrived(now time.Time, a Arrivals) {
 	p.arrived, p.at = a, now
 }
 
+// Notes returns the measurements as notes to append to offset metadata, or "" if there are none yet.
+func (p *Partition) Notes(now time.Time, sizing memberbytes.Sizing) string {
+	load, ok := p.Load(now)
+	if !ok {
+		return ""
+	}
+	load.Sizing = sizing
+	m := p.meter
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return load.Note() + Context{p.start.cold(), m.busy > saturation}.Note()
+}
+
 // Load returns the measurements, or false if there is nothing to report yet.
 func (p *Partition) Load(now time.Time) (memberbytes.Load, bool) {
 	m := p.meter
@@ -94,7 +108,7 @@ func (p *Partition) Load(now time.Time) (memberbytes.Load, bool) {
 	defer m.mu.Unlock()
 	p.rescale()
 	load := memberbytes.Load{Slots: float64(m.limit.slots), Limit: m.limit.kind}
-	if cost := p.cost.Value(); cost > 0 {
+	if cost := p.cost.Value(); cost > 0 && !p.start.active {
 		load.Cost, load.Error = cost*p.recordsPerOffset(), p.cost.Error()/cost
 	} else if p.inherited != nil {
 		load, load.Inherited = *p.inherited, true
@@ -148,7 +162,7 @@ func (p *Partition) rescale() {
 		return
 	}
 	factor := l.scale / p.scale
-	p.service, p.fit = p.service*factor, p.fit.scaled(factor)
+	p.service, p.start.service, p.fit = p.service*factor, p.start.service*factor, p.fit.scaled(factor)
 	if p.cost.Scale(factor); p.cost.Known() && !sameKind(p.model, l.chosen) {
 		// Another kind of model divides the service among the partitions in another way.
 		p.cost.Seed(p.usual.service[l.chosen], min(p.usual.steps, 10))
@@ -183,13 +197,17 @@ func (p *Partition) addStep(service float64, records int, single bool) {
 	if p.started < 0 {
 		p.started, p.sampled = now, now
 	}
-	if p.inherited != nil && now < p.started+coldSeconds {
-		p.service, p.records, p.sampled = 0, 0, now
-		return
+	if p.inherited != nil && !p.start.restarted && now >= p.started+minColdSeconds { // a small drop goes undetected
+		p.start.restarted, p.cost, p.service, p.records = true, estimate.Mean{Kind: estimate.Duration}, 0, 0
 	}
 	p.service += service * float64(records) / p.size(records, single)
 	if p.records += float64(records); now >= p.sampled+sampleSeconds || !p.cost.Known() {
-		p.cost.Add(p.service, p.records, now-p.sampled)
+		before := p.cost.Value()
+		changed := p.cost.Add(p.service, p.records, now-p.sampled)
+		if p.inherited != nil {
+			p.start.service, p.start.records = p.start.service+p.service, p.start.records+p.records
+			p.start.add(now-p.started, p.cost.Value(), p.inherited.Cost/p.recordsPerOffset(), changed && p.cost.Value() < before)
+		}
 		p.service, p.records, p.sampled = 0, 0, now
 	}
 }

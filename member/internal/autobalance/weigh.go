@@ -1,0 +1,98 @@
+package autobalance
+
+import (
+	"slices"
+
+	"github.com/groupkit/groupkit/assign"
+)
+
+// maxIdle is the load that an idle topic puts on a member at most, if it is spread by count.
+const maxIdle = 0.02
+
+// assign runs a on g, which has the weights of l. If a is assign.Balanced, idle topics are spread by count:
+// their weights say nothing about the day on which they are used.
+func (l *loads) assign(g assign.Group, a assign.Assignor) (assign.Plan, error) {
+	b, isBalanced := a.(assign.Balanced)
+	idle := assign.Group{Members: l.declared(g.Members)}
+	topics := slices.Clone(g.Topics)
+	for i, t := range topics {
+		if isBalanced && l.isIdle(t.Name) && !slices.Contains(slices.Concat(b.CoPartition...), t.Name) {
+			t.Weights, topics[i].Weights = nil, make([]float64, t.Partitions)
+			idle.Topics = append(idle.Topics, t)
+		}
+	}
+	if len(idle.Topics) == 0 || len(idle.Topics) == len(topics) || hasCaps(g) {
+		return assign.NewReview(g).Assign(a)
+	}
+	spread, err := assign.NewReview(idle).Assign(a)
+	if err != nil {
+		return spread, err
+	}
+	// Balanced does not move a partition that has an owner and no weight.
+	g.Topics, g.Members = topics, slices.Clone(g.Members)
+	for i := range g.Members {
+		m := &g.Members[i]
+		m.Owned = append(slices.DeleteFunc(slices.Clone(m.Owned), func(tp assign.TopicPartitions) bool {
+			return slices.ContainsFunc(idle.Topics, func(t assign.Topic) bool { return t.Name == tp.Topic })
+		}), spread.Assignment[m.ID]...)
+	}
+	return assign.NewReview(g).Assign(a)
+}
+
+func (l *loads) isIdle(topic string) bool {
+	demands := l.topics[topic]
+	each := float64((len(demands) + len(l.members) - 1) / max(len(l.members), 1))
+	return len(demands) > 0 && !slices.ContainsFunc(demands, func(d demand) bool { return (d.weight+d.catchUp)*each > maxIdle })
+}
+
+// declared returns a copy of members with the capacities that they declare.
+func (l *loads) declared(members []assign.Member) []assign.Member {
+	members = slices.Clone(members)
+	for i := range members {
+		if m := l.members[members[i].ID]; m != nil {
+			members[i].Capacity = m.declared
+		}
+	}
+	return members
+}
+
+func hasCaps(g assign.Group) bool {
+	return slices.ContainsFunc(g.Members, func(m assign.Member) bool { return m.MaxPartitions > 0 || m.MaxWeight > 0 })
+}
+
+// reassign returns the plan for a rebalance that the load did not cause, as when a member joins. Weights
+// are noisy and moves have a price, so it balances counts unless that puts a member at risk.
+func (l *loads) reassign(g assign.Group, b assign.Balanced) (assign.Plan, error) {
+	if b.Tolerance == 0 && l.mean > 0 {
+		b.Tolerance = min(max(l.risk()/l.mean-1, assign.DefaultTolerance), maxTolerance)
+	}
+	weighted, err := l.assign(g, b)
+	if err != nil || slices.ContainsFunc(g.Members, func(m assign.Member) bool { return m.MaxWeight > 0 || l.members[m.ID] == nil }) {
+		return weighted, err
+	}
+	unweighted := assign.Group{Members: l.declared(g.Members), Topics: slices.Clone(g.Topics)}
+	for i := range unweighted.Topics {
+		unweighted.Topics[i].Weights = nil
+	}
+	counted, err := b.Assign(unweighted)
+	if err != nil {
+		return counted, err
+	}
+	owned := g.Ownership()
+	if l.limited && l.burden(owned, weighted.Assignment, 0) < l.burden(owned, counted.Assignment, certainty)-minGain {
+		return weighted, nil
+	}
+	return counted, nil
+}
+
+// burden returns the load that target puts on members above the level of risk, plus the price of its moves.
+// It lowers each member's utilization by doubt standard errors.
+func (l *loads) burden(owned, target assign.Assignment, doubt float64) (burden float64) {
+	owners := owned.Owners()
+	for _, id := range target.Members() {
+		s := l.share(id, target[id], owners)
+		over := s.steady - doubt*s.err
+		burden += (max(over-l.risk(), 0) + (overloadWeight-1)*max(over-1, 0) + l.movePrice()*s.moved) * l.members[id].capacity
+	}
+	return burden
+}

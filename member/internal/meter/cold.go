@@ -1,0 +1,58 @@
+package meter
+
+// After a move, a higher cost means cold caches or a slower member. Only time tells them apart: the cost
+// of cold caches falls again. Each owner passes on what it has learned, so that outlives the leader too.
+
+const (
+	// A partition reports its inherited cost for minColdSeconds. If its cost is then still higher, it
+	// continues somewhat longer than its last cold start took, or for unknownColdSeconds.
+	minColdSeconds, unknownColdSeconds = 75, 240
+	// maxColdSeconds is the age after which a falling cost is not attributed to the move.
+	maxColdSeconds = 900
+	// minColdFactor is the ratio up to which two costs count as equal.
+	minColdFactor = 1.25
+)
+
+// A coldStart follows the cost of a partition that has moved here.
+type coldStart struct {
+	active           bool    // the partition reports its inherited cost
+	restarted        bool    // the estimate of the cost no longer includes the first seconds
+	fell             bool    // the cost has fallen since the move
+	service, records float64 // since the move
+	known            Cold    // from the last cold start that has ended
+	current          Cold    // so far, while active
+}
+
+// add takes in the partition's cost per record at an age, and whether that estimate has just dropped.
+func (c *coldStart) add(age, cost, inherited float64, dropped bool) {
+	if age > maxColdSeconds {
+		c.active = false
+		return
+	}
+	mean, higher := c.service/c.records, cost > minColdFactor*inherited
+	measured := Cold{Factor: 1}
+	if factor := mean / max(cost, inherited); factor > minColdFactor {
+		if measured = (Cold{age, factor}); dropped {
+			c.known, c.fell, c.restarted = measured, true, true
+		}
+	}
+	if !c.active {
+		return
+	}
+	limit := 1.5 * c.known.Seconds
+	if c.known.Factor == 0 {
+		limit = unknownColdSeconds
+	}
+	c.active, c.current = age < minColdSeconds || higher && age < limit, Cold{age, mean / inherited}
+	if !c.active && !higher && !c.fell {
+		c.known = measured
+	}
+}
+
+// cold returns the best estimate of a cold start.
+func (c *coldStart) cold() Cold {
+	if c.active && c.current.Factor > minColdFactor && c.current.Seconds >= minColdSeconds && c.current.Price() > c.known.Price() {
+		return c.current
+	}
+	return c.known
+}
