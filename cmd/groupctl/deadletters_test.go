@@ -236,7 +236,7 @@ func TestDeadLettersReplay(t *testing.T) {
 			{"replay dead --to-origin --error a#b --execute", exit.OK, "no dead letters to send", ""},
 			{"replay dead --to-origin --skip 0:1", exit.OK, "orders  2", "--skip leaves out 1 of the remaining records"},
 			{"list dead --group=", exit.OK, "3        orders", "--group is empty, so it matches all records"},
-			{"replay dead --to-origin --at 0:0 --at 0:2 --execute", exit.OK, "workers  orders  orders  2", "replayed 2 of 2 dead letters with: dead-letters replay dead --at 0:0 --at 0:2 --execute --to-origin, as asked for by"},
+			{"replay dead --to-origin --at 0:0 --at 0:2 --execute", exit.OK, "workers  orders  orders  2", "replayed 2 of 2 dead letters with: dead-letters replay dead --at 0:0 --at 0:2 --execute --to-origin, requested by"},
 			{"replay dead --to-origin --at 0:0 --at 0:2 --execute", exit.OK, "no dead letters to send", ""},
 			{"replay dead --to-origin", exit.OK, "orders  3", "groupctl: warning: 2 of these records were already sent"},
 		} {

@@ -86,7 +86,7 @@ func TestElectPreferred(t *testing.T) {
 			aligned(t, strings.TrimSuffix(result.stdout, "\n"))
 		}
 		result := fake.run(t, "-o", "json", "elect", "preferred", "orders", "--execute")
-		if result.code != exit.Partial || !strings.Contains(result.stderr, "ran the preferred election for 1 partition, as asked for by ") {
+		if result.code != exit.Partial || !strings.Contains(result.stderr, "ran the preferred election for 1 partition, requested by ") {
 			t.Fatalf("want exit code 5 and an audit line for 1 partition, got %v", result)
 		}
 		p := parse(t, result.stdout)

@@ -44,7 +44,7 @@ func TestRemovalPreviewAndExecute(t *testing.T) {
 			{"group delete workers --execute", exit.Failure, "", "--instance one"},
 			{"group delete-offsets old --topic nothing", exit.NotFound, "", "no committed offset in nothing"},
 			{"group delete-offsets old --topic orders:1", exit.OK, "orders  1          0", "nothing was changed; add --execute to delete"},
-			{"group delete-offsets old --topic orders:1 --execute", exit.OK, "orders  1          0          yes", `deleted 1 of 1 committed offsets of the group "old", as asked for by `},
+			{"group delete-offsets old --topic orders:1 --execute", exit.OK, "orders  1          0          yes", `deleted 1 of 1 committed offsets of the group "old", requested by `},
 			{"group delete old", exit.OK, "orders  0          0", "nothing was changed"},
 			{"group delete old --execute", exit.OK, "orders  0          0          yes", `deleted the group "old" with 1 committed offset,`},
 			{"group delete old --execute", exit.NotFound, "", `"old" does not exist`},

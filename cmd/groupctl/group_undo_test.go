@@ -27,7 +27,7 @@ func TestDeletionsCanBeUndone(t *testing.T) {
 			fake := newCluster(t)
 			produceAndCommit(t, fake, group, 0, 5, 2)
 			args := append(append([]string{"group"}, deletion...), group, "--execute")
-			fake.run(t, append(args, "--save", "missing/undo.json")...).wantCode(exit.Failure).wantStderr("--save; nothing was changed").wantNotInStderr("as asked for by")
+			fake.run(t, append(args, "--save", "missing/undo.json")...).wantCode(exit.Failure).wantStderr("--save; nothing was changed").wantNotInStderr("requested by")
 			fake.run(t, args...).wantCode(exit.OK).wantStderr("to preview restoring them: ").wantStderr("as Flink does")
 			saved, _ := filepath.Glob("*.json")
 			if len(saved) != 1 {
@@ -116,7 +116,7 @@ func TestFailedDeletionIsAudited(t *testing.T) {
 			fake.KeepControl()
 			return nil, io.EOF, true
 		})
-		fake.run(t, "group", "delete", "old", "--execute").wantCode(exit.Failure).wantStderr(`tried to delete the group "old", as asked for by`)
+		fake.run(t, "group", "delete", "old", "--execute").wantCode(exit.Failure).wantStderr(`tried to delete the group "old", requested by`)
 	})
 }
 

@@ -42,7 +42,7 @@ func (s *Session) LogAction(action string) {
 	if host, err := os.Hostname(); err == nil {
 		who += " at " + host
 	}
-	s.Say(output.Printable(fmt.Sprintf("%s %s, as asked for by %s", time.Now().UTC().Format(time.RFC3339), action, who)))
+	s.Say(output.Printable(fmt.Sprintf("%s %s, requested by %s", time.Now().UTC().Format(time.RFC3339), action, who)))
 }
 
 // printProblems prints warnings or errors to stderr, even if the JSON output includes them.
