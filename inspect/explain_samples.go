@@ -145,7 +145,7 @@ func (s lagSamples) totals(group *Group) (all []explain.Observation) {
 	return all
 }
 
-// loadsOf returns an observation for each member whose utilization is known.
+// loadsOf returns an observation for each member whose utilization is known, or that owns an overloaded partition.
 func loadsOf(group *Group, now time.Time) (all []explain.Observation) {
 	busiest := map[string]*PartitionLag{}
 	for i := range group.Lag.Partitions {
@@ -156,11 +156,19 @@ func loadsOf(group *Group, now time.Time) (all []explain.Observation) {
 	}
 	for i := range group.Members {
 		m := &group.Members[i]
-		if row := busiest[m.ID]; row != nil && m.Load != nil && m.Load.Utilization != nil && m.Lag != nil {
-			all = append(all, explain.Observation{At: now, Source: explain.SourcePoll, Load: &explain.Load{
-				Member: *refOf(m), Utilization: *m.Load.Utilization, Lag: *m.Lag, Inherited: m.Load.Inherited > 0,
-				Topic: row.Topic, Partition: row.Partition, PartitionUtilization: row.Load.Demand / *m.Load.Capacity,
-			}})
+		row := busiest[m.ID]
+		if row == nil || m.Load == nil || m.Lag == nil {
+			continue
+		}
+		load := explain.Load{Member: *refOf(m), Lag: *m.Lag, Inherited: m.Load.Inherited > 0, Topic: row.Topic, Partition: row.Partition}
+		if m.Load.Utilization != nil {
+			load.Utilization, load.PartitionUtilization = *m.Load.Utilization, row.Load.Demand / *m.Load.Capacity
+		}
+		if row.Load.Overloaded() {
+			load.Utilization, load.PartitionUtilization = max(load.Utilization, row.Load.Demand), row.Load.Demand
+		}
+		if load.Utilization > 0 {
+			all = append(all, explain.Observation{At: now, Source: explain.SourcePoll, Load: &load})
 		}
 	}
 	return all

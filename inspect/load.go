@@ -29,7 +29,13 @@ type PartitionLoad struct {
 	// Inherited means that Cost was measured by an earlier owner of the partition, so it may not
 	// reflect the speed of the current owner.
 	Inherited bool `json:"inherited"`
+	// Keyed means that the owner handles the partition's keys concurrently (member.ByKey).
+	Keyed bool `json:"keyed"`
 }
+
+// Overloaded reports whether the partition is handled by one call at a time, and needs more than
+// that. It then falls behind whatever its owner's capacity is. l may be nil.
+func (l *PartitionLoad) Overloaded() bool { return l != nil && !l.Keyed && l.Demand > 1 }
 
 // MemberLoad is how busy a member's handlers are. It sums up the [PartitionLoad] reports of the
 // member's partitions.
@@ -103,7 +109,7 @@ func partitionLoad(note memberbytes.Load, lag *int64, now time.Time) *PartitionL
 	if stale && lag != nil { // every record that has arrived since is still waiting
 		note.Rate = min(note.Rate, float64(*lag)/age.Seconds())
 	}
-	return &PartitionLoad{Rate: note.Rate, Cost: note.Cost, Demand: note.Demand(), Age: watch.Millis(age), Stale: stale}
+	return &PartitionLoad{Rate: note.Rate, Cost: note.Cost, Demand: note.Demand(), Age: watch.Millis(age), Stale: stale, Keyed: note.Keyed}
 }
 
 // addMemberLoads sums the load of each member's partitions. newest has the members' latest reports by ID.

@@ -93,3 +93,26 @@ func FuzzLoadIsEncodable(f *testing.F) {
 		}
 	})
 }
+
+func TestAPartitionIsOverloadedWithoutAMemberCapacity(t *testing.T) {
+	for _, test := range []struct {
+		keyed bool
+		limit memberbytes.Limit
+		want  string
+	}{
+		{false, memberbytes.NoLimit, "2 2"},
+		{false, memberbytes.KnownLimit, "2 2"},
+		{true, memberbytes.NoLimit, ""},
+		{true, memberbytes.KnownLimit, "0.25 0.25"},
+	} {
+		group := loadOf(loadReport("a", 0, func(l *memberbytes.Load) { l.Rate, l.Slots, l.Keyed, l.Limit = 8, 8, test.keyed, test.limit }))
+		group.Members[0].Lag = new(int64(120))
+		got := ""
+		for _, o := range loadsOf(&group, loadTime) {
+			got += fmt.Sprint(o.Load.Utilization, o.Load.PartitionUtilization)
+		}
+		if got != test.want {
+			t.Errorf("%+v: got the member's and the partition's utilization %q, want %q", test, got, test.want)
+		}
+	}
+}

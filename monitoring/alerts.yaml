@@ -101,7 +101,7 @@ groups:
           summary: The group {{ $labels.group }} no longer subscribes to the topic {{ $labels.topic }}. If that is intended, run groupctl group delete-offsets.
           runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#topicunsubscribed
 
-      # GroupLate pages once the backlog matters.
+      # The metric also covers a single overloaded partition. GroupLate pages once the backlog matters.
       - alert: MemberOverloaded
         expr: groupkit_group_max_member_utilization > 1 and delta(groupkit_group_lag[10m]) > 0
         for: 15m

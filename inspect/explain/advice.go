@@ -194,11 +194,15 @@ var doFindHoldUp = advice{
 
 // Advice for a lack of progress, and for offset resets.
 const (
-	doFindStall = "Check the owner's log, or pass it with --events. The member may be failing, hanging, loading state, paused by the application, or committing rarely."
+	doFindStall = "Check the owner's log (--events). The member may be failing, hanging, loading state, paused by the application, or committing rarely."
+
+	doFindSilentStall = "The owner's log shows no lasting failure there. Check whether the application paused the partition (groupkit_handler_paused) before you restart the member, because a restart drops the pause. Otherwise the member may be hanging, loading state, or committing rarely."
 
 	doFindShared = "Look for a cause that the partitions share, such as a database or service that is down, in the members' logs (--events). Skipping records does not help."
 
 	doFixReported = "Fix the problem that the member reports."
+
+	doFixShared = "Fix the problem that the member reports, such as a database or service that is down. Skipping records does not help."
 
 	doFindCrashOnRecord = "Check the members' logs from just before they go away. If that began with a deployment, roll it back. Otherwise one record may be crashing them."
 
@@ -210,13 +214,13 @@ const (
 
 	doAddCapacity = "Add members, raise member.Config.Concurrency, or speed up the handler. AutoBalance can move partitions only to members with spare capacity. To preview more members, run groupctl plan with --add-members."
 
-	doSplitPartition = "Speed up the handler, handle that partition's keys concurrently (member.ByKey, member.Config.Concurrency), or spread its keys over more partitions. Adding members does not help, because one partition needs more than one member can handle."
+	doSplitPartition = "Adding members does not help, because a partition has only one owner. Handle its keys concurrently (member.ByKey, member.Config.Concurrency), handle records in batches (member.Config.MaxBatch), speed up the handler, or spread the keys over more partitions."
 
-	doCatchUp = "Find the lagging partitions (groupctl group describe --partitions). If most of them lag, add members or speed up the handler. If only one does, look for slow records or a hot key."
+	doCatchUp = "Find the lagging partitions (groupctl group describe --partitions). If most of them lag, speed up the handler, or add members if each has several partitions and is at its capacity. If only one lags, look for slow records or a hot key."
 
-	doConfirmGrowth = "Observe the group for longer (--for 2m): lag also grows between commits, in a burst and during a rebalance."
+	doConfirmGrowth = "Observe the group for longer (--for 1m): lag also grows between commits, in a burst and during a rebalance."
 
 	doFixWarmUp = "Fix or stop that member, and pause the deployment. Its log (--events) shows why its open function fails or does not return. The current owners keep consuming in the meantime, but the partitions may move to that member when they stop."
 
-	doNothingForReset = "Nothing, if the reset was intended (groupctl group reset --live)."
+	doNothingForReset = "Nothing, if the reset was intended (groupctl group reset --live). If it skipped a failing record, check in the owner's log (--events) that the next record succeeds."
 )

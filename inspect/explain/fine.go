@@ -26,7 +26,7 @@ func fine(h *history, ordinary *finding, routine []*rebalance, departures []*dep
 		commits += len(all)
 	}
 	if commits > 0 {
-		v.quote(h.all[0].At, h.commitSource(), many(commits, "commit")+" since then")
+		v.quote(h.all[0].At, h.commitSource(), "the observations begin; they include "+many(commits, "commit"))
 	}
 	threshold := h.limits.Slow
 	if n := len(h.polls); n > 0 && h.polls[n-1].Look.Type != "classic" {

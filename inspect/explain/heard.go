@@ -14,18 +14,20 @@ import (
 	"github.com/groupkit/groupkit/internal/parse"
 )
 
-// Memory limits: events kept, bytes per line, and other groups counted by name.
+// Memory limits: events kept, bytes per line, other groups counted by name, and failed records
+// kept per member and partition.
 const (
 	maxEvents      = 1_000_000
 	maxLineBytes   = 1 << 20
 	maxOtherGroups = 100
+	maxFailed      = 16
 )
 
 // Heard is the result of [ReadMemberEvents]: the events that one group's members logged, and counts of the
 // lines that were ignored.
 type Heard struct {
-	// Said has the members' events, in the order of the file. A member's failure in a partition
-	// replaces its previous failure there.
+	// Said has the members' events, in the order of the file, except for handler failures. Of those,
+	// it has the first and a recent one for each of a member's last 16 failed records in a partition.
 	Said []Observation
 	// Lines is the number of lines read. Skipped counts the lines that are not a JSON object, have
 	// no time, or exceed 1 MiB. Early counts the lines about the group that are older than the
@@ -95,7 +97,10 @@ func ReadMemberEvents(r io.Reader, group string, since time.Time) (heard Heard, 
 		member string
 		partition
 	}
-	failures := map[failing]int{} // index in heard.Said: a failing handler logs every attempt
+	// A failing handler logs every attempt, so each record gets two adjacent entries in heard.Said,
+	// for its first and its latest failure. failures has the indexes of the first.
+	failures := map[failing][]int{}
+	defer func() { heard.Said = slices.Compact(heard.Said) }()
 	for {
 		raw, err := readLine(lines)
 		if err == io.EOF {
@@ -130,22 +135,29 @@ func ReadMemberEvents(r io.Reader, group string, since time.Time) (heard Heard, 
 		}
 		o := Observation{At: time.Time(line.Time), Source: SourceMember, Said: &said}
 		key := failing{said.Member, partition{said.Topic, said.Partition}}
-		previous, again := failures[key]
+		failed, isFailure := failures[key], said.Kind == "handler-failed"
+		known := slices.IndexFunc(failed, func(i int) bool { return heard.Said[i].Said.repeats(&said) })
 		switch {
 		case line.Group != "" && line.Group != group:
 			heard.other(line.Group)
 		case time.Time(line.Time).Before(since):
 			heard.Early++
-		case again && said.Kind == "handler-failed":
-			if !o.At.Before(heard.Said[previous].At) {
-				heard.Said[previous] = o
+		case known >= 0:
+			first, latest := &heard.Said[failed[known]], &heard.Said[failed[known]+1]
+			if o.At.Before(first.At) {
+				*first = o
+			} else if !o.At.Before(latest.At) && said.Attempt >= min(latest.Said.Attempt, minRepeats) { // the count restarts
+				*latest = o
 			}
-		case len(heard.Said) == maxEvents:
+		case isFailure && len(failed) == maxFailed:
+			oldest := slices.MinFunc(failed, func(a, b int) int { return heard.Said[a+1].At.Compare(heard.Said[b+1].At) })
+			heard.Said[oldest], heard.Said[oldest+1] = o, o
+		case len(heard.Said) >= maxEvents:
 			return heard, fmt.Errorf("the log has more than %d member events; select a shorter period", maxEvents)
+		case isFailure:
+			failures[key] = append(failed, len(heard.Said))
+			heard.Said = append(heard.Said, o, o)
 		default:
-			if said.Kind == "handler-failed" {
-				failures[key] = len(heard.Said)
-			}
 			heard.Said = append(heard.Said, o)
 		}
 	}

@@ -97,6 +97,11 @@ func (s *MemberEvent) isAboutPartition() bool {
 	return false
 }
 
+// repeats reports whether two events in a partition are of the same kind, and begin at the same record or at none.
+func (s *MemberEvent) repeats(other *MemberEvent) bool {
+	return s.Kind == other.Kind && s.Offset == other.Offset && (s.Records > 0) == (other.Records > 0)
+}
+
 // hasMembershipError reports whether text names a Kafka error about membership.
 func hasMembershipError(text string) bool {
 	for _, name := range []string{"INCONSISTENT_GROUP_PROTOCOL", "UNKNOWN_MEMBER_ID", "FENCED_INSTANCE_ID", "UNRELEASED_INSTANCE_ID", "GROUP_ID_NOT_FOUND", "custom assignor"} {

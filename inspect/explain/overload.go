@@ -14,14 +14,16 @@ import (
 // Load is how busy a member's handlers are, as measured by member.Config.AutoBalance.
 type Load struct {
 	Member watch.MemberRef
-	// Utilization is the member's demand divided by its capacity. Above 1, it falls behind.
+	// Utilization is the member's demand divided by its capacity, and at least PartitionUtilization.
+	// Above 1, it falls behind.
 	Utilization float64
 	// Inherited means that Utilization depends on the measurements of an earlier owner.
 	Inherited bool
 	// Lag is the total lag of the member's partitions, in offsets.
 	Lag int64
 	// Topic and Partition name the member's busiest partition, and PartitionUtilization is its part
-	// of Utilization.
+	// of Utilization. If the partition alone needs more handler time than it can get, which is one
+	// call at a time without member.ByKey, PartitionUtilization is the ratio of the two.
 	Topic                string
 	Partition            int32
 	PartitionUtilization float64
@@ -33,10 +35,13 @@ type LagSample struct {
 	Committed, Lag int64
 }
 
-// detectOverload finds members that receive more work than they can handle.
+func isOverloaded(o Observation) bool { return o.Load.Utilization > 1 && o.Load.Lag > 0 }
+
+// detectOverload finds members that receive more work than they can handle. Load is an average
+// over the recent past, so a shrinking lag overrules it.
 func detectOverload(h *history) []*finding {
-	over := slices.DeleteFunc(slices.Clone(h.loads), func(o Observation) bool { return o.Load.Utilization <= 1 || o.Load.Lag == 0 })
-	if len(over) == 0 {
+	over := slices.DeleteFunc(slices.Clone(h.loads), func(o Observation) bool { return !isOverloaded(o) })
+	if len(over) == 0 || lagShrinks(h) {
 		return nil
 	}
 	slices.SortStableFunc(over, func(a, b Observation) int { return cmp.Compare(b.Load.Utilization, a.Load.Utilization) })
@@ -45,14 +50,19 @@ func detectOverload(h *history) []*finding {
 	for _, o := range over {
 		l := o.Load
 		v.Members = append(v.Members, l.Member)
-		v.quote(o.At, o.Source, fmt.Sprintf("%s has a utilization of %.0f%%, and a lag of %d", named(l.Member), 100*l.Utilization, l.Lag))
+		v.quote(o.At, o.Source, fmt.Sprintf("%s has a utilization of %.0f%%, and a lag of %d; its busiest partition is %s-%d", named(l.Member), 100*l.Utilization, l.Lag, l.Topic, l.Partition))
 	}
-	v.Says = fmt.Sprintf("%s %s overloaded, at up to %.0f%% utilization; %s-%d alone accounts for %.0f%%.",
-		namedAll(v.Members), plural(len(over), "is", "are"), 100*worst.Utilization, worst.Topic, worst.Partition, 100*worst.PartitionUtilization)
-	if worst.PartitionUtilization > 1 {
+	v.Says = fmt.Sprintf("%s %s overloaded, at up to %.0f%% utilization; ", namedAll(v.Members), plural(len(over), "is", "are"), 100*worst.Utilization)
+	hot := slices.MaxFunc(over, func(a, b Observation) int {
+		return cmp.Compare(a.Load.PartitionUtilization, b.Load.PartitionUtilization)
+	}).Load
+	if hot.PartitionUtilization > 1 {
+		v.Says += fmt.Sprintf("%s-%d alone needs %.0f%% of the handler time that one partition can get.", hot.Topic, hot.Partition, 100*hot.PartitionUtilization)
 		v.Do = doSplitPartition
+	} else {
+		v.Says += fmt.Sprintf("%s-%d alone accounts for %.0f%%.", worst.Topic, worst.Partition, 100*worst.PartitionUtilization)
 	}
-	if worst.Inherited || worst.Utilization < 1.1 { // within the error of the measurement
+	if worst.Inherited || worst.Utilization < 1.1 || lagGrowth(h) <= -minLagGrowth { // 10% is the error of the measurement
 		v.Sure = Possible
 	}
 	return []*finding{v}
@@ -65,9 +75,31 @@ const (
 	minLagGrowth = 10
 	// lastingGrowth is how long lag must grow to rule out a short burst.
 	lastingGrowth = 25 * time.Second
+	// standingLag is how many seconds' records make a backlog. Most clients commit every five.
+	standingLag = 15 * time.Second
 )
 
 func byLag(a, b Observation) int { return cmp.Compare(a.Lag.Lag, b.Lag.Lag) }
+
+// lagGrowth returns the change in lag from the first sample to the last.
+func lagGrowth(h *history) int64 {
+	if len(h.lags) == 0 {
+		return 0
+	}
+	return h.lags[len(h.lags)-1].Lag.Lag - h.lags[0].Lag.Lag
+}
+
+// lagShrinks reports whether the lag fell across several commits. Any single commit lowers it.
+func lagShrinks(h *history) bool {
+	var afterCommit []int64
+	for i := 1; i < len(h.lags); i++ {
+		if now := h.lags[i].Lag; now.Committed > h.lags[i-1].Lag.Committed {
+			afterCommit = append(afterCommit, now.Lag)
+		}
+	}
+	n := len(afterCommit)
+	return n >= minRepeats && afterCommit[n-1] < afterCommit[0] && lagGrowth(h) <= -minLagGrowth
+}
 
 // detectGrowingLag finds lag that grows although the group commits. Lag also rises between any two
 // commits, so it compares the thirds of the observation, each of which must include a commit.
@@ -102,7 +134,7 @@ func detectGrowingLag(h *history) []*finding {
 }
 
 // addLag adds the lag to the evidence of a [Fine] verdict. It lowers the verdict to [Possible] if
-// the lag grew, and either never fell, as between two commits, or always exceeded what arrived.
+// the lag grew without catching up, or if a standing backlog was not seen to shrink.
 func addLag(h *history, v *finding) {
 	n := len(h.lags)
 	if n == 0 {
@@ -110,11 +142,23 @@ func addLag(h *history, v *finding) {
 	}
 	first, last := h.lags[0], h.lags[n-1]
 	v.quote(last.At, last.Source, fmt.Sprintf("its lag is %d", last.Lag.Lag))
-	growth := last.Lag.Lag - first.Lag.Lag
+	growth, span, least := lagGrowth(h), last.At.Sub(first.At), slices.MinFunc(h.lags, byLag).Lag.Lag
 	arrived := growth + last.Lag.Committed - first.Lag.Committed
-	if growth >= minLagGrowth && (slices.IsSortedFunc(h.lags, byLag) || slices.MinFunc(h.lags, byLag).Lag.Lag >= arrived) {
-		v.Sure = Possible
-		v.Says += fmt.Sprintf(" But its lag grew from %d to %d in %s.", first.Lag.Lag, last.Lag.Lag, about.Duration(last.At.Sub(first.At)))
-		v.Do = strings.TrimPrefix(v.Do+" "+doConfirmGrowth, doNothing+" ")
+	// Without a backlog, the lag consists of transaction markers.
+	isStanding := len(h.backlogs) > 0 && least >= minLagGrowth && float64(least)*span.Seconds() >= float64(arrived)*standingLag.Seconds()
+	do := doConfirmGrowth
+	switch {
+	case growth >= minLagGrowth && (slices.IsSortedFunc(h.lags, byLag) || least >= arrived):
+		v.Says += fmt.Sprintf(" But its lag grew from %d to %d in %s.", first.Lag.Lag, last.Lag.Lag, about.Duration(span))
+	case isStanding && !lagShrinks(h):
+		v.Says += fmt.Sprintf(" But it has a backlog of %d offsets that was not seen to shrink.", last.Lag.Lag)
+		if span >= 2*lastingGrowth { // it has been observed for longer
+			do = doCatchUp
+		}
+	case slices.ContainsFunc(h.loads, isOverloaded): // other members may account for the shrinking
+		v.Says += " Its lag is shrinking, but a member was recently overloaded."
+	default:
+		return
 	}
+	v.Sure, v.Do = Possible, strings.TrimPrefix(v.Do+" "+do, doNothing+" ")
 }

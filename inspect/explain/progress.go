@@ -45,10 +45,11 @@ func (b *Backlog) name() string { return fmt.Sprintf("%s-%d", b.Topic, b.Partiti
 // detectStalls returns the findings for backlogs whose committed offset does not move.
 func detectStalls(h *history) []*finding {
 	var blocked, stalled []Observation
-	advanced := selfAssigned(h)
+	advanced, reset := selfAssigned(h), lastReset(h)
 	for _, o := range h.backlogs {
 		b := o.Backlog
 		switch {
+		case failsAfterReset(h, b, reset):
 		case b.Waited < h.limits.StallAfter && (!b.Undated || h.isEmpty()):
 			continue
 		case isStalled(h, o), !h.isEmpty():

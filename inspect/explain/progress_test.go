@@ -56,7 +56,7 @@ func progressCases() []progressCase {
 		{"two resets of an empty group", slices.Concat(empty, commits(570, 590, 10, 0)), []Cause{Empty}, Certain, "no members"},
 		{"a consumer assigns itself", slices.Concat(empty, commits(0, 590, 30, 0)), []Cause{Fine}, Likely, "assign partitions themselves"},
 		{"it commits every five minutes", slices.Concat(empty, commits(-500, 400, 300, 0), []Observation{waiting(func(b *Backlog) { unowned(b); b.Waited = 200 * time.Second })}), []Cause{Fine}, Likely, "assign partitions themselves"},
-		{"it is stuck in one partition", slices.Concat(empty, commits(0, 590, 30, 1), []Observation{waiting(unowned)}), []Cause{Stalled}, Possible, "not committing"},
+		{"it is stuck in one partition", slices.Concat(empty, commits(0, 590, 30, 1), []Observation{waiting(unowned)}), []Cause{Stalled}, Possible, "1 partition is stalled"},
 		{"it has stopped", slices.Concat(empty, commits(0, 200, 30, 0)), []Cause{Empty}, Certain, "no members"},
 		{"five live resets", resets, []Cause{LiveReset}, Certain, "paused 5 times"},
 	}...)
@@ -68,9 +68,13 @@ func TestVerdictsOnProgress(t *testing.T) {
 		if v := d.Verdicts[0]; !slices.Equal(causesOf(d), test.causes) || v.Sure != test.sure || !strings.Contains(v.Says+v.Do, test.text) {
 			t.Errorf("%s: got %+v, want %v, the first %s and with %q", test.name, d.Verdicts, test.causes, test.sure, test.text)
 		}
-		for _, v := range d.Verdicts {
-			if skips := strings.Contains(test.text, "group reset"); strings.Contains(v.Do, "group reset g") != skips || strings.Contains(v.Do, "--execute") {
-				t.Errorf("%s: got the advice %q, want no --execute, and a command that skips a record: %t", test.name, v.Do, skips)
+		for i, v := range d.Verdicts {
+			want := 0
+			if i == 0 {
+				want = strings.Count(test.text, "group reset")
+			}
+			if strings.Count(v.Do, "group reset g") != want || strings.Contains(v.Do, "--execute") {
+				t.Errorf("%s: got the advice %q, want no --execute, and %d reset commands", test.name, v.Do, want)
 			}
 		}
 	}

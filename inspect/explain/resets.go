@@ -3,6 +3,7 @@ package explain
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/groupkit/groupkit/inspect/watch"
 )
@@ -25,6 +26,30 @@ func findResetters(h *history) map[string]bool {
 		}
 	}
 	return ids
+}
+
+// lastReset returns the last time at which the group's offsets could be reset, because it was paused
+// or empty, or zero.
+func lastReset(h *history) time.Time {
+	allows := func(members []watch.Member) bool {
+		return len(members) == 0 || slices.ContainsFunc(members, func(m watch.Member) bool { return m.Resetting })
+	}
+	for _, o := range slices.Backward(h.all) {
+		if o.Record != nil && allows(o.Record.Members) || o.Look != nil && allows(o.Look.Members) {
+			return o.At
+		}
+	}
+	return time.Time{}
+}
+
+// failsAfterReset reports whether a backlog's owner has failed on its records since a recent reset.
+// A reset restarts the backlog's wait, although it may have fixed nothing.
+func failsAfterReset(h *history, b *Backlog, reset time.Time) bool {
+	if b.Owner == nil || reset.IsZero() || !isRecent(h, reset) {
+		return false
+	}
+	report := reportOn(h, b)
+	return report != nil && report.At.After(reset) && report.Said.Member == b.Owner.ID && (report.Said.Records > 0 || report.Said.Reason == "handler-failing")
 }
 
 // detectLiveResets claims the rebalances that pause and resume the group for a live reset, unless a real

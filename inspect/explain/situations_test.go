@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -47,14 +48,39 @@ func situations() []progressCase {
 		next.WarmUps = []watch.WarmUp{w}
 		return append([]Observation{logged(0, 1, a), logged(since, 2, a, next), polled(since-1, "Stable", a), polled(600, "Stable", a, next)}, more...)
 	}
+	// standing has a backlog of 100 seconds, whose partition keeps committing.
+	standing := func(seconds int, committed func(second int64) int64) []Observation {
+		return append(lag(seconds, func(s int64) int64 { return committed(s) - 9000 }), waiting(func(b *Backlog) { b.Waited, b.Stalled = time.Second, false }))
+	}
+	failedAt := func(seconds float64, offset int64, text string) Observation {
+		return said(seconds, MemberEvent{Member: "a-1", Kind: "handler-failed", Topic: "orders", Offset: offset, Records: 1, Attempt: 3, Error: text})
+	}
+	// skipped has a reset past offset 6, ten seconds ago. during are the members at that time.
+	skipped := func(during []watch.Member, more ...Observation) []Observation {
+		return append(stable(failedAt(580, 6, "port 1 refused"), logged(590, 2, during...), logged(591, 3, a, b), waiting(func(b *Backlog) { b.Waited, b.Stalled = 10*time.Second, false })), more...)
+	}
+	tool := member("groupctl-1")
+	tool.Resetting = true
+	live := []watch.Member{member("a-1"), member("b-1"), tool}
 	stalled := []Cause{Stalled}
 	return []progressCase{
-		{"one record fails", stable(stuck, failed("a-1", 0, 8, 1)), stalled, Likely, "groupctl group reset g --topic orders:0 --to 9 (a dry run)"},
+		{"one record fails", stable(stuck, failed("a-1", 0, 8, 1)), stalled, Likely, "groupctl group reset g --topic orders:0 --to 9 --live (a dry run)"},
 		{"one record blocks the partition", stable(stuck, failed("a-1", 0, 8, 1), reported(595, "a-1", "blocked", "handler-failing")), stalled, Likely, "group reset g --topic orders:0 --to 9 "},
+		{"a record keeps failing", stable(stuck, failedAt(60, 8, "it broke"), failedAt(590, 8, "it broke")), stalled, Likely, "first at " + at(60).UTC().Format(time.TimeOnly) + `Z: "it broke".Fix the problem that the member reports. Only if the record itself is at fault, and you can afford to lose it, preview skipping it: groupctl group reset`},
+		{"a batch is narrowed to one record", stable(stuck, failed("a-1", 0, 7, 90), failed("a-1", 0, 8, 1)), stalled, Likely, "group reset g --topic orders:0 --to 9 "},
+		{"a distant record failed alike", stable(stuck, failedAt(10, 3, "it broke"), failed("a-1", 0, 8, 1)), stalled, Likely, "group reset g --topic orders:0 --to 9 "},
+		{"two keys fail alike", stable(stuck, failedAt(580, 20, "it broke"), failed("a-1", 0, 8, 1)), stalled, Likely, "Skipping records does not help"},
+		{"a skip helped", skipped(live), []Cause{LiveReset}, Certain, "Nothing, if the reset was intended"},
+		{"a rewind precedes an old failure", skipped(live, failedAt(500, 20, "it broke")), []Cause{LiveReset}, Certain, "Nothing, if the reset was intended"},
+		{"the next record fails alike", skipped(live, failedAt(599, 8, "port 2 refused")), []Cause{Stalled, LiveReset}, Likely, "group reset g --undo FILE --live (a dry run)"},
+		{"it fails alike after a restart", skipped(nil, failedAt(599, 8, "port 2 refused")), stalled, Likely, "group reset g --undo FILE --live (a dry run)"},
+		{"it still fails alike", stable(stuck, failedAt(50, 6, "it broke"), failed("a-1", 0, 8, 1)), stalled, Likely, "group reset g --undo FILE --live (a dry run)"},
+		{"the next record fails differently", skipped(live, failedAt(599, 8, "it broke")), []Cause{Stalled, LiveReset}, Likely, `"it broke".Fix the problem`},
+		{"a partition is paused", stable(stuck, assigned(0, "a-1", 1)), stalled, Likely, "1 partition is stalled: records have waited for 9m in orders-0.The owner's log shows no lasting failure"},
 		{"a record failed once", stable(waiting(func(b *Backlog) { b.Unconfirmed = true }), attempt("a-1", 1)), stalled, Possible, "Check the owner's log"},
 		{"an earlier owner failed once", stable(stuck, attempt("z-1", 1)), stalled, Likely, "group reset g --topic orders:0 --to 9 "},
 		{"the attempt did not count", stable(stuck, attempt("z-1", 0)), stalled, Likely, "Fix the problem"},
-		{"a batch fails", stable(stuck, failed("a-1", 0, 8, 90)), stalled, Likely, `a batch of 90 records from offset 8 of orders-0, in attempt 9: "it broke"`},
+		{"a batch fails", stable(stuck, failed("a-1", 0, 8, 90)), stalled, Likely, `a batch of 90 records from offset 8 of orders-0: "it broke"`},
 		{"a later record fails", stable(stuck, failed("a-1", 0, 20, 1)), stalled, Likely, "the record at offset 20"},
 		{"an earlier record failed", stable(stuck, failed("a-1", 0, 3, 1)), stalled, Likely, "Check the owner's log"},
 		{"the failure is over", stable(stuck, failed("a-1", 0, 8, 1), reported(595, "a-1", "recovered", "")), stalled, Likely, "Check the owner's log"},
@@ -73,7 +99,13 @@ func situations() []progressCase {
 
 		{"a member is busy", stable(load(0.9, 0.5)), []Cause{Fine}, Certain, "Nothing."},
 		{"a member is overloaded", stable(load(1.5, 0.5)), []Cause{Overloaded}, Likely, "Add members"},
-		{"a partition is too hot", stable(load(2.01, 2.01)), []Cause{Overloaded}, Likely, "orders-0 alone accounts for 201%.Speed up"},
+		{"a partition is too hot", stable(load(2.01, 2.01)), []Cause{Overloaded}, Likely, "orders-0 alone needs 201% of the handler time that one partition can get.Adding members does not help"},
+		{"an overload is over", append(standing(5, func(s int64) int64 { return 150 * s }), load(1.6, 1.6)), []Cause{Fine}, Possible, "Its lag is shrinking"},
+		{"one commit hides an overload", append(standing(5, func(s int64) int64 { return 900 * (s / 3) }), load(1.6, 1.6)), []Cause{Overloaded}, Possible, "orders-0 alone needs 160%"},
+		{"a backlog stands", standing(5, func(s int64) int64 { return 100 * s }), []Cause{Fine}, Possible, "not seen to shrink.Observe the group for longer (--for 1m)"},
+		{"a backlog stands for a minute", standing(60, func(s int64) int64 { return 100 * s }), []Cause{Fine}, Possible, "not seen to shrink.Find the lagging partitions"},
+		{"one commit lowers a backlog", standing(5, func(s int64) int64 { return 900 * (s / 3) }), []Cause{Fine}, Possible, "not seen to shrink"},
+		{"a backlog shrinks", standing(5, func(s int64) int64 { return 150 * s }), []Cause{Fine}, Certain, "Nothing."},
 		{"the lag is steady", lag(30, func(s int64) int64 { return 100 * s }), []Cause{Fine}, Certain, "Nothing."},
 		{"the lag shrinks", lag(30, func(s int64) int64 { return 120 * s }), []Cause{Fine}, Certain, "Nothing."},
 		{"the lag rises between commits", lag(30, func(s int64) int64 { return 100 * (s - s%8) }), []Cause{Fine}, Certain, "Nothing."},
@@ -81,7 +113,7 @@ func situations() []progressCase {
 		{"a backlog grows past one commit", lag(5, func(s int64) int64 { return 250 * (s / 3) }), []Cause{Fine}, Possible, "But its lag grew from 1000 to 1250"},
 		{"one commit catches up", lag(5, func(s int64) int64 { return 1100 * min(s, 1) }), []Cause{Fine}, Certain, "Nothing."},
 		{"the lag grows", lag(30, func(s int64) int64 { return 50 * (s - s%5) }), []Cause{FallingBehind}, Likely, "from 1000 to 2500 in 30s"},
-		{"the lag grows briefly", lag(5, func(s int64) int64 { return 50 * s }), []Cause{FallingBehind}, Possible, "--for 2m"},
+		{"the lag grows briefly", lag(5, func(s int64) int64 { return 50 * s }), []Cause{FallingBehind}, Possible, "--for 1m"},
 
 		{"a warm-up runs", warming(500, watch.WarmUp{}), []Cause{Fine}, Certain, "1 member joined"},
 		{"a warm-up is ready", warming(100, watch.WarmUp{Ready: true}), []Cause{Fine}, Certain, "1 member joined"},
@@ -91,15 +123,29 @@ func situations() []progressCase {
 	}
 }
 
-func TestOnlyTheLatestFailureInAPartitionIsKept(t *testing.T) {
-	const failed = `"msg":"group member handler-failed","member":"a-1","topic":"orders","records":1,"err":"it broke",`
-	lines := line(1, failed+`"partition":2,"offset":7`) + line(2, failed+`"partition":3,"offset":5`) + line(3, failed+`"partition":2,"offset":8`)
-	heard, err := ReadMemberEvents(strings.NewReader(lines), "g", start)
-	var got []int64
-	for _, o := range heard.Said {
-		got = append(got, o.Said.Offset)
+func TestTheFirstAndARecentFailureOfARecordAreKept(t *testing.T) {
+	var lines strings.Builder
+	fail := func(second, partition, offset, attempt int) {
+		lines.WriteString(line(float64(second), fmt.Sprintf(`"msg":"group member handler-failed","member":"a-1","topic":"orders","records":1,"partition":%d,"offset":%d,"attempt":%d`, partition, offset, attempt)))
 	}
-	if want := []int64{8, 5}; err != nil || !slices.Equal(got, want) {
-		t.Errorf("got %v and failures at the offsets %v, want %v", err, got, want)
+	for i := range 12 {
+		fail(i, 2, 7, i%5+1)
+	}
+	fail(12, 2, 8, 1)
+	for i := range 100 {
+		fail(20+i, 3, i, 1)
+	}
+	heard, err := ReadMemberEvents(strings.NewReader(lines.String()), "g", start)
+	var got []int
+	for _, o := range heard.Said {
+		got = append(got, int(o.At.Sub(start).Seconds()))
+	}
+	slices.Sort(got)
+	want := []int{0, 9, 12}
+	for i := range maxFailed {
+		want = append(want, 120-maxFailed+i)
+	}
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %v and failures at the seconds %v, want %v", err, got, want)
 	}
 }

@@ -3,7 +3,9 @@ package explain
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
+	"unicode"
 
 	"github.com/groupkit/groupkit/inspect/explain/internal/about"
 	"github.com/groupkit/groupkit/internal/shell"
@@ -14,12 +16,13 @@ import (
 func stalledFinding(h *history, backlogs []Observation) *finding {
 	v, worst := stallFinding(h, Stalled, backlogs)
 	waited := waitedIn(worst, len(backlogs))
-	v.Says = fmt.Sprintf("The group is not committing: records have waited for %s.", waited)
+	v.Says = fmt.Sprintf("%s %s stalled: records have waited for %s.", many(len(backlogs), "partition"), plural(len(backlogs), "is", "are"), waited)
 	var reports []*Observation
+	var reported *Backlog // of the last report
 	for _, o := range backlogs {
 		if report := reportOn(h, o.Backlog); report != nil {
-			reports = append(reports, report)
-			v.quote(report.At, SourceMember, describeReport(report.Said))
+			reports, reported = append(reports, report), o.Backlog
+			v.quote(report.At, SourceMember, describeReport(h, report.Said))
 		}
 	}
 	departures := ownersGone(h, worst, backlogs[0].At)
@@ -28,7 +31,7 @@ func stalledFinding(h *history, backlogs []Observation) *finding {
 		if w.to.Sub(w.from) >= h.limits.Slow {
 			v.Sure = Likely
 		}
-		v.Says = fmt.Sprintf("A rebalance is in progress, and the group is not committing: records have waited for %s.", waited)
+		v.Says = fmt.Sprintf("A rebalance is in progress, and records have waited for %s.", waited)
 		v.quote(w.from, SourcePoll, fmt.Sprintf("the group has been rebalancing since then or earlier, and is now %s", h.polls[len(h.polls)-1].Look.State))
 		return v
 	}
@@ -42,13 +45,11 @@ func stalledFinding(h *history, backlogs []Observation) *finding {
 	switch usual := usualCommitGap(h, worst); {
 	case len(reports) > 0:
 		v.Sure, v.Do = Likely, doFixReported
-		v.Says += " " + upperFirst(describeReport(reports[0].Said)) + "."
+		v.Says += " " + upperFirst(describeReport(h, reports[0].Said)) + "."
 		if len(reports) > 1 || together != "" {
 			v.Do = doFindShared
-		} else if e := reports[0].Said; slices.ContainsFunc(backlogs, func(o Observation) bool { return e.namesFirstRecord(o.Backlog) }) {
-			// The record may come after markers or aborted records, so a relative reset could miss it.
-			v.Do += fmt.Sprintf(" Only if the record itself is at fault, and you can afford to lose it, preview skipping it: groupctl %s (a dry run).",
-				shell.OfGroup("reset", h.group, "--topic", fmt.Sprintf("%s:%d", e.Topic, e.Partition), "--to", fmt.Sprint(e.Offset+1)))
+		} else {
+			adviseOnRecord(h, v, reported, reports[0].Said)
 		}
 	case departures >= 2:
 		v.Do = doFindCrashOnRecord
@@ -60,6 +61,8 @@ func stalledFinding(h *history, backlogs []Observation) *finding {
 		v.Sure, v.Do = Possible, doFindStall
 	case together != "":
 		v.Do = doFindShared
+	case worst.Owner != nil && len(h.eventsBy[worst.Owner.ID]) > 0:
+		v.Do = doFindSilentStall
 	default:
 		v.Do = doFindStall
 	}
@@ -67,6 +70,41 @@ func stalledFinding(h *history, backlogs []Observation) *finding {
 		v.Do = doConfirmStall + " " + v.Do
 	}
 	return v
+}
+
+// adviseOnRecord adds a dry run that skips the record on which e reports a failure. If another record
+// failed alike, neither is to blame, so it advises undoing an earlier skip instead.
+func adviseOnRecord(h *history, v *finding, b *Backlog, e *MemberEvent) {
+	if o := failedAlike(h, b, e); o != nil {
+		v.Says += fmt.Sprintf(" Offset %d failed with the same error, so the records are probably not at fault.", o.Said.Offset)
+		v.quote(o.At, SourceMember, describeReport(h, o.Said))
+		if v.Do = doFixShared; o.Said.Offset < *b.Committed {
+			v.Do += fmt.Sprintf(" If you skipped offset %d, preview restoring it from the file that the reset saved: groupctl %s (a dry run).",
+				o.Said.Offset, shell.OfGroup("reset", h.group, "--undo", "FILE", "--live"))
+		}
+	} else if e.namesFirstRecord(b) && (b.Waited >= h.limits.StallAfter || b.Undated) {
+		// The record may come after markers or aborted records, so a relative reset could miss it.
+		v.Do += fmt.Sprintf(" Only if the record itself is at fault, and you can afford to lose it, preview skipping it: groupctl %s (a dry run).",
+			shell.OfGroup("reset", h.group, "--topic", fmt.Sprintf("%s:%d", e.Topic, e.Partition), "--to", fmt.Sprint(e.Offset+1), "--live"))
+	}
+}
+
+// failedAlike returns the latest failure with the error of e on another record, which is in the
+// backlog or just before it, or nil. Numbers in the errors, such as ports, may differ.
+func failedAlike(h *history, b *Backlog, e *MemberEvent) *Observation {
+	if e.Records == 0 || b.Committed == nil {
+		return nil
+	}
+	words := func(e *MemberEvent) []string { return strings.FieldsFunc(e.Error, unicode.IsDigit) }
+	for _, o := range slices.Backward(h.partitionEvents[partition{b.Topic, b.Partition}]) {
+		other := o.Said
+		end := other.Offset + int64(other.Records)
+		isApart := end <= e.Offset || other.Offset >= e.Offset+int64(e.Records)
+		if other.Records > 0 && isApart && end >= *b.Committed && slices.Equal(words(other), words(e)) {
+			return &o
+		}
+	}
+	return nil
 }
 
 // blockingRebalance returns the rebalance in progress if it can account for a backlog, or nil.
@@ -134,7 +172,7 @@ func (e *MemberEvent) namesFirstRecord(b *Backlog) bool {
 }
 
 // describeReport describes an event about a partition.
-func describeReport(e *MemberEvent) string {
+func describeReport(h *history, e *MemberEvent) string {
 	name := fmt.Sprintf("%s-%d", e.Topic, e.Partition)
 	var what string
 	switch {
@@ -149,8 +187,12 @@ func describeReport(e *MemberEvent) string {
 	default:
 		what = "it failed in " + name
 	}
-	if e.Attempt > 1 {
-		what += fmt.Sprintf(", in attempt %d", e.Attempt)
+	if e.Kind == "handler-failed" { // Attempt says little, because its count restarts
+		events := h.partitionEvents[partition{e.Topic, e.Partition}]
+		first := events[slices.IndexFunc(events, func(o Observation) bool { return o.Said.repeats(e) })]
+		if first.Said != e {
+			what += ", first at " + first.At.UTC().Format(time.TimeOnly+"Z")
+		}
 	}
 	return fmt.Sprintf("%s logged that %s: %.300q", named(refOf(*e)), what, e.Error)
 }

@@ -46,7 +46,7 @@ const (
 	// StuckRebalance: records are waiting, and a rebalance is in progress that keeps the members from
 	// committing.
 	StuckRebalance Cause = "stuck-rebalance"
-	// Overloaded: a member receives more work than it can handle, as measured by
+	// Overloaded: a member or one partition receives more work than it can handle, as measured by
 	// member.Config.AutoBalance.
 	Overloaded Cause = "overloaded"
 	// FallingBehind: the group commits, but its lag grew throughout the observation.

@@ -115,7 +115,7 @@ func quoteWarmUp(h *history, v *finding, m watch.Member, w watch.WarmUp) {
 		for _, n := range tp.Partitions {
 			for _, o := range h.partitionEvents[partition{tp.Topic, n}] {
 				if e := o.Said; e.Member == m.ID && e.Kind == "handler-failed" && e.Records == 0 && e.Attempt >= minRepeats {
-					v.quote(o.At, SourceMember, describeReport(e))
+					v.quote(o.At, SourceMember, describeReport(h, e))
 					if isRecent(h, o.At) {
 						v.Sure = Likely
 					}

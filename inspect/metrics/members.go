@@ -9,7 +9,7 @@ import (
 // memberGauges sums up what groupkit members report about themselves. There are no series per member,
 // because member IDs change with every restart.
 type memberGauges struct {
-	utilization *float64       // the highest, or nil if no member reports one
+	utilization *float64       // the highest of any member or overloaded partition, or nil
 	warmUpAge   *time.Duration // of the oldest warm-up, or nil if there is none
 	failing     int            // warm-ups whose open function fails
 	// warming has the poll that first saw each warm-up. The start time that a member reports is by
@@ -51,6 +51,12 @@ func (m *memberGauges) update(found inspect.Group, at time.Time, hasCommits bool
 	}
 	if len(found.Members) > 0 && (found.Lag == nil || !hasCommits) { // load is reported in commits
 		now.utilization = m.utilization
+	} else if found.Lag != nil {
+		for _, p := range found.Lag.Partitions {
+			if p.Member != nil && p.Load.Overloaded() && (now.utilization == nil || p.Load.Demand > *now.utilization) {
+				now.utilization = new(p.Load.Demand)
+			}
+		}
 	}
 	*m = now
 }

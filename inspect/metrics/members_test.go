@@ -32,11 +32,18 @@ func TestUtilizationAndWarmUpAge(t *testing.T) {
 		{"a static restart, and unread commits", "Stable", members{warming("e", new("d"), 0, 1)}, true, "2", "180", "1"},
 		{"the older warm-up ends", "Stable", members{loaded("a", 0.5), warming("e", new("d"), 1)}, false, "0.5", "60", "1"},
 		{"another next owner", "Stable", members{loaded("a", 0.5), warming("f", nil, 1)}, false, "0.5", "0", "0"},
+		{"an overloaded partition", "Stable", members{{ID: "hot"}}, false, "1.6", "", ""},
 		{"no members", "Empty", members{}, false, "", "", ""},
 	} {
 		found := inspect.Group{Group: "g", State: &step.state, Members: step.members}
 		if !step.noLag {
 			found.Lag = &inspect.GroupLag{}
+			if len(step.members) > 0 && step.members[0].ID == "hot" {
+				found.Lag.Partitions = []inspect.PartitionLag{
+					{Topic: "t", Member: new("hot"), Committed: new(int64(1)), Load: &inspect.PartitionLoad{Demand: 1.6}},
+					{Topic: "t", Partition: 1, Member: new("hot"), Committed: new(int64(1)), Load: &inspect.PartitionLoad{Demand: 3, Keyed: true}},
+				}
+			}
 		}
 		e.applyPoll(began.Add(time.Duration(minute)*time.Minute), inspect.Answer[[]inspect.Group]{Data: []inspect.Group{found}})
 		for name, want := range map[string]string{"groupkit_group_max_member_utilization": step.utilization, "groupkit_group_warm_up_seconds": step.age, "groupkit_group_failing_warm_ups": step.failing} {

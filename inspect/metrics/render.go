@@ -210,7 +210,7 @@ func (e *Exporter) renderGroups(t *text, groups []groupRow, now time.Time) {
 			t.sample(float64(g.unknown), "group", g.name, "reason", "failed")
 		}
 	})
-	each("groupkit_group_max_member_utilization", gauge, "Highest utilization of any member, as measured by AutoBalance. Above 1, that member falls behind. Absent if no member has reached its capacity.", func(g groupRow) {
+	each("groupkit_group_max_member_utilization", gauge, "Highest utilization of any member, or demand of an overloaded partition, as measured by AutoBalance. Above 1, that member falls behind. Absent if no member or partition has reached its capacity.", func(g groupRow) {
 		if g.members.utilization != nil {
 			t.sample(*g.members.utilization, "group", g.name)
 		}
