@@ -132,10 +132,12 @@ func TestTheDashboardsExpressionsAreValid(t *testing.T) {
 
 func TestNamedMetricsExist(t *testing.T) {
 	exist := served(t)
+	ofMembers := metric.FindAllString(read(t, "../docs/library/telemetry.md"), -1)
 	for _, path := range []string{"alerts.yaml", "alerts_test.yaml", "dashboard.json", "../docs/groupctl/alerts.md", "../docs/groupctl/runbook.md"} {
 		named := metric.FindAllString(read(t, path), -1)
 		for _, name := range named {
-			if !slices.Contains(exist, name) {
+			isOfMember := strings.HasSuffix(path, "runbook.md") && slices.Contains(ofMembers, name)
+			if !slices.Contains(exist, name) && !isOfMember {
 				t.Errorf("%s names %s, which the exporter does not serve", path, name)
 			}
 		}
