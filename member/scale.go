@@ -10,10 +10,11 @@ type Scale struct {
 	// members would be over 85% busy, or could not clear the backlog in 10 minutes. It falls when one
 	// member fewer would be under 70% busy, but not within 2 minutes after partitions have moved.
 	//
-	// If records arrive faster, Needed follows within about 15 s. If they become more expensive, it
-	// rises in steps of half the group, or of 2 members if that is more, and the leader checks that each
-	// step has helped; see [ScaleLimitDownstream]. Because caches may be cold, a higher cost does not
-	// count for 6 minutes after partitions have moved, or for up to 15 minutes if they keep moving.
+	// If records arrive faster, Needed follows within about 15 s, so a large burst raises it for some
+	// minutes. If they become more expensive, it rises in steps of half the group, or of 2 members if that
+	// is more, and the leader checks that each step has helped; see [ScaleLimitDownstream]. Because caches
+	// may be cold, a higher cost does not count for 6 minutes after partitions have moved, or for up to 15
+	// minutes if they keep moving.
 	//
 	// While capacity is unlimited, which means that [Config.Concurrency] is 0 and no member has detected
 	// a bottleneck in its handler, Needed does not change: nothing shows what a member can handle. If
