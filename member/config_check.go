@@ -144,6 +144,7 @@ func (cfg *Config) checkGroupProtocol() error {
 		{"Weights", cfg.Weights != nil}, {"OnPlan", cfg.OnPlan != nil}, {"Lead", cfg.Lead != nil}, {"PlanTimeout", cfg.PlanTimeout != 0},
 		{"TakeoverDelay", cfg.TakeoverDelay != 0}, {"Hold", cfg.Hold != Hold{}}, {"ReplanOnLoad", cfg.ReplanOnLoad != LoadPolicy{}}, {"ReplanInterval", cfg.ReplanInterval != 0},
 		{"Announce", cfg.Announce}, {"HandOver", cfg.HandOver}, {"AutoBalance", cfg.AutoBalance}, {"WarmUp", cfg.WarmUp != 0}, {"JoinData", cfg.JoinData != nil},
+		{"ObserveOnly", cfg.ObserveOnly},
 	} {
 		if field.set {
 			errs = append(errs, fmt.Errorf("the config has both ConsumerProtocol and %s, but KIP-848 has no group leader: remove %s, or use ClassicProtocol", field.name, field.name))
