@@ -7,8 +7,8 @@ import "github.com/groupkit/groupkit/member/internal/autobalance"
 type Scale struct {
 	// Needed is the number of members that would be about 75% busy. It is at least 1, and at most the
 	// number of partitions. For the first 2 minutes it is the size of the group. It rises when that many
-	// members would be over 85% busy, or could not clear the backlog in 10 minutes. It falls when one
-	// member fewer would be under 70% busy, but not within 2 minutes after partitions have moved.
+	// members would be over 85% busy, or could not clear the backlog in 10 minutes. It falls once one
+	// member fewer would have been under 70% busy for 2 minutes, and no partition has moved in that time.
 	//
 	// If records arrive faster, Needed follows within about 15 s, so a large burst raises it for some
 	// minutes. If they become more expensive, it rises in steps of half the group, or of 2 members if that
@@ -43,7 +43,7 @@ const (
 	// share, so Needed has returned to the useful size. This ceiling lasts 15 minutes, or until the
 	// number of records that the group can handle changes by a quarter.
 	ScaleLimitDownstream = ScaleLimit(autobalance.LimitedDownstream)
-	// ScaleLimitPartitions means that a partition needs more than one member can give it, or that the
+	// ScaleLimitPartitions means that a partition exceeds the capacity of one member, or that the
 	// group needs more members than it has partitions.
 	ScaleLimitPartitions = ScaleLimit(autobalance.LimitedByPartitions)
 )
@@ -64,8 +64,8 @@ func (l ScaleLimit) String() string {
 //
 // The leader updates the estimate every 5 s, or less often above 10,000 partitions. The last estimate
 // stays while partitions are moving, and while the load is unknown ([EventLoadUnknown]). A new leader
-// has an estimate after its first update. It continues from its predecessor's Needed and ceiling, which
-// it finds in the metadata of the group's commits.
+// has an estimate after its first update. It continues from its predecessor's Needed and
+// [ScaleLimitDownstream], which it finds in the metadata of the group's commits.
 func (m *Member) Scale() (Scale, bool) {
 	if !m.Leading() {
 		return Scale{}, false

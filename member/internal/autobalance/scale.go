@@ -26,7 +26,7 @@ const (
 	sameThroughput = 1.25
 
 	drainTime   = 10 * time.Minute // in which the members should clear a backlog
-	holdTime    = 2 * time.Minute  // after a move, until the new owners have reported their costs
+	holdTime    = 2 * time.Minute  // after a move, until the new owners have reported their costs; and before shrinking
 	warmTime    = 6 * time.Minute  // after a move, until caches count as warm
 	maxSettling = 15 * time.Minute // if partitions keep moving
 	ceilingTime = 15 * time.Minute
@@ -71,6 +71,8 @@ type scaleTerm struct {
 	owned     assign.Assignment
 	movedAt   time.Time
 	settling  time.Time // since when; zero if the group is settled
+	lowSince  time.Time // since when fewer members would do; zero otherwise
+	lowWanted int       // the most that were wanted since the rates have adapted
 	usualCost float64   // when the group last had enough members; 0 if unknown
 }
 
@@ -147,14 +149,19 @@ func (s *Scaler) update(now time.Time, w workload, owned assign.Assignment) {
 	wanted, size := membersFor(work), float64(state.Needed)
 	margin := 1 + certainty*w.err
 	short := steady > margin*highUtilization*size || work > margin*size
+	if margin*work >= lowUtilization*(size-1) {
+		t.lowSince = time.Time{}
+	} else if t.lowSince = cmp.Or(t.lowSince, now); now.Sub(t.lowSince) <= holdTime/2 || wanted > t.lowWanted {
+		t.lowWanted = wanted
+	}
 	limit := NotLimited
 	switch {
 	case short && w.limited && now.Sub(t.guessedAt) >= holdTime:
 		step := state.Members + max(2, state.Members/2)
 		byRate := membersFor((w.steady + w.backlog) * t.usualCost / w.cost)
 		state.Needed = max(state.Needed, min(wanted, max(step, byRate)))
-	case settled && (w.limited || s.Bounded) && margin*work < lowUtilization*(size-1):
-		state.Needed = wanted
+	case settled && (w.limited || s.Bounded) && !t.lowSince.IsZero() && now.Sub(t.lowSince) >= holdTime:
+		state.Needed, t.lowSince = t.lowWanted, time.Time{}
 	}
 	state.Needed = min(state.Needed, max(w.useful, 1))
 	if w.oversized && w.cost <= sameCost*state.Cost || short && state.Needed >= w.useful {

@@ -34,6 +34,8 @@ func TestScaler(t *testing.T) {
 		"a higher rate is followed at once": {calm, {seconds: 5, members: 6, rate: 62, cost: 0.2, needed: 17}},
 		"a lower rate is followed after the hold": {
 			{seconds: 100, members: 6, rate: 7, cost: 0.2, needed: 6}, {seconds: 30, members: 6, rate: 7, cost: 0.2, needed: 2}},
+		"a pause of the producers changes nothing": {calm, {seconds: 60, members: 6, cost: 0.2, needed: 6}, calm,
+			{seconds: 110, members: 6, rate: 7, cost: 0.2, needed: 6}, {seconds: 15, members: 6, cost: 0.2, needed: 2}},
 		"a surge or a crash changes nothing": {calm,
 			{seconds: 180, members: 7, rate: 21, cost: 0.2, needed: 6}, {seconds: 180, members: 5, rate: 21, cost: 0.2, needed: 6}},
 		"only a large backlog adds members": {calm,
@@ -46,9 +48,9 @@ func TestScaler(t *testing.T) {
 			{seconds: 30, members: 6, rate: 44, cost: 0.2, needed: 12},
 			{seconds: 300, members: 12, rate: 44, cost: 0.5, needed: 12}, {seconds: 300, members: 12, rate: 44, cost: 0.2, needed: 12}},
 		"unlimited capacity changes nothing": {calm,
-			{seconds: 180, members: 6, rate: 62, cost: 0.2, unlimited: true, needed: 6}, {seconds: 5, members: 6, rate: 7, cost: 0.2, unlimited: true, needed: 6}},
+			{seconds: 180, members: 6, rate: 62, cost: 0.2, unlimited: true, needed: 6}, {seconds: 130, members: 6, rate: 7, cost: 0.2, unlimited: true, needed: 6}},
 		"a Concurrency that is not reached lets the group shrink": {calm,
-			{seconds: 5, members: 6, rate: 7, cost: 0.2, unlimited: true, bounded: true, needed: 2}},
+			{seconds: 130, members: 6, rate: 7, cost: 0.2, unlimited: true, bounded: true, needed: 2}},
 		"the first costs add no members": {
 			{seconds: 100, members: 6, rate: 21, cost: 0.3, needed: 6}, {seconds: 30, members: 6, rate: 21, cost: 0.3, needed: 9}},
 		"the partitions are the limit": {calm, {seconds: 5, members: 6, rate: 500, cost: 0.2, needed: 36, limit: LimitedByPartitions}},
@@ -105,7 +107,8 @@ func TestScaleOfOneUnusualPartition(t *testing.T) {
 	}{
 		"stuck":               {lag: 1e6, stuck: true, want: Scale{Needed: 3, Work: 1.5}},
 		"backlog":             {lag: 1e6, want: Scale{Needed: 3, Work: 2}},
-		"oversized":           {rate: 1000, want: Scale{Needed: 3, Work: 2, Limit: LimitedByPartitions}},
+		"keeps up after all":  {rate: 1000, want: Scale{Needed: 3, Work: 2}},
+		"oversized":           {rate: 1000, lag: 1e6, want: Scale{Needed: 3, Work: 2, Limit: LimitedByPartitions}},
 		"keyed and unlimited": {rate: 1000, unlimited: true, want: Scale{Needed: 3, Work: 2}},
 	} {
 		g, p, s := assign.Group{Topics: []assign.Topic{{Name: "t", Partitions: 9}}}, New(time.Second), new(Scaler)

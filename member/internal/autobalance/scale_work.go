@@ -51,12 +51,13 @@ func (p *Policy) workload(g assign.Group) (w workload) {
 				most /= s.slotsOf(r)
 			}
 			steady := min(rate*cost, most)
+			behind := max(part.lag()-rate*p.usualLag, 0)
 			if !part.failing && p.observed-part.movedAt <= p.patience {
-				w.backlog += min(max(part.lag()-rate*p.usualLag, 0)*cost/drainTime.Seconds(), most-steady)
+				w.backlog += min(behind*cost/drainTime.Seconds(), most-steady)
 			}
 			w.steady, w.err, rates, demand = w.steady+steady, w.err+err*steady, rates+rate, demand+rate*cost
 			w.limited = w.limited || r.limit != memberbytes.NoLimit
-			if !r.keyed || r.limit == memberbytes.KnownLimit {
+			if behind > 0 && (!r.keyed || r.limit == memberbytes.KnownLimit) {
 				w.oversized = w.oversized || (part.rate.Value()-2*part.rate.Error())*cost > most
 			}
 		}
