@@ -55,7 +55,8 @@ type LoadMove struct {
 // Config.AutoBalance.
 //
 // Only the leader's setting counts, and members do not share it. On a follower, it takes effect
-// when that member becomes the leader, so call SetObserveOnly on every member.
+// when that member becomes the leader, so call SetObserveOnly on every member. Change
+// Config.ObserveOnly too, because it applies again after a restart.
 //
 // The call triggers no rebalance. After SetObserveOnly(true), partitions stay where they are until
 // the next rebalance, which assigns them by count; call [Member.Replan] on the leader to trigger it.

@@ -65,7 +65,8 @@ func (l ScaleLimit) String() string {
 // The leader updates the estimate every 5 s, or less often above 10,000 partitions. The last estimate
 // stays while partitions are moving, and while the load is unknown ([EventLoadUnknown]). A new leader
 // has an estimate after its first update. It continues from its predecessor's Needed and
-// [ScaleLimitDownstream], which it finds in the metadata of the group's commits.
+// [ScaleLimitDownstream], which it finds in the metadata of the group's commits. It starts from the size of the group
+// if its predecessor committed nothing for 15 minutes, or had a clock that is that far behind.
 func (m *Member) Scale() (Scale, bool) {
 	if !m.Leading() {
 		return Scale{}, false

@@ -2,6 +2,7 @@ package harness
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync/atomic"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/integration/cluster"
@@ -56,7 +58,7 @@ func NewTopicWith(t *testing.T, c *cluster.Cluster, partitions int32, configs ma
 	admin := kadm.NewClient(NewClient(t, c))
 	ctx, cancel := context.WithTimeout(t.Context(), Patience)
 	defer cancel()
-	if _, err := admin.CreateTopic(ctx, partitions, -1, given, topic); err != nil {
+	if _, err := admin.CreateTopic(ctx, partitions, -1, given, topic); err != nil && !errors.Is(err, kerr.TopicAlreadyExists) { // after a retry
 		t.Fatal(err)
 	}
 	WaitForTopic(t, c, topic)

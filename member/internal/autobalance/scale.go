@@ -135,6 +135,9 @@ func (s *Scaler) update(now time.Time, w workload, owned assign.Assignment) {
 	if state.CeilingLeft = min(state.CeilingLeft, ceilingTime) - state.Age; state.CeilingLeft <= 0 {
 		state.Ceiling, state.CeilingLeft = 0, 0
 	}
+	if now.Sub(t.guessedAt) < holdTime && w.members > state.Needed { // the first members are still starting
+		state.Needed, state.Members = w.members, w.members
+	}
 	s.at = now
 	if t.owned == nil || !t.owned.Equal(owned) {
 		t.owned, t.movedAt, t.settling = owned, now, cmp.Or(t.settling, now)
@@ -158,7 +161,11 @@ func (s *Scaler) update(now time.Time, w workload, owned assign.Assignment) {
 	switch {
 	case short && w.limited && now.Sub(t.guessedAt) >= holdTime:
 		step := state.Members + max(2, state.Members/2)
-		byRate := membersFor((w.steady + w.backlog) * t.usualCost / w.cost)
+		demand := w.steady
+		if w.cost <= sameCost*t.usualCost { // a saturated database builds a backlog too
+			demand += w.backlog
+		}
+		byRate := membersFor(demand * t.usualCost / w.cost)
 		state.Needed = max(state.Needed, min(wanted, max(step, byRate)))
 	case settled && (w.limited || s.Bounded) && !t.lowSince.IsZero() && now.Sub(t.lowSince) >= holdTime:
 		state.Needed, t.lowSince = t.lowWanted, time.Time{}

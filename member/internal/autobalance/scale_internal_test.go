@@ -36,6 +36,9 @@ func TestScaler(t *testing.T) {
 			{seconds: 100, members: 6, rate: 7, cost: 0.2, needed: 6}, {seconds: 30, members: 6, rate: 7, cost: 0.2, needed: 2}},
 		"a pause of the producers changes nothing": {calm, {seconds: 60, members: 6, cost: 0.2, needed: 6}, calm,
 			{seconds: 110, members: 6, rate: 7, cost: 0.2, needed: 6}, {seconds: 15, members: 6, cost: 0.2, needed: 2}},
+		"members that start a little later count": {
+			{seconds: 10, members: 1, rate: 21, cost: 0.2, unlimited: true, needed: 1}, {seconds: 600, members: 6, rate: 21, cost: 0.2, unlimited: true, needed: 6}},
+		"a backlog does not enlarge a step while costs are high": {calm, {seconds: 30, members: 6, rate: 21, cost: 0.6, backlog: 20, needed: 9}},
 		"a surge or a crash changes nothing": {calm,
 			{seconds: 180, members: 7, rate: 21, cost: 0.2, needed: 6}, {seconds: 180, members: 5, rate: 21, cost: 0.2, needed: 6}},
 		"only a large backlog adds members": {calm,

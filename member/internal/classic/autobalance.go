@@ -87,7 +87,7 @@ func (g *Group) checkLoad(t *term, s kgox.Settings, proposed *time.Time) error {
 	}
 	e := events.Event{Kind: events.LoadRebalance, Reason: run.Decision.Reason, Loads: run.Decision.Changes, Subject: run.Busiest, Moves: run.Moves}
 	if g.cfg.Owner.ObserveOnly() { // the policy is not told, or it would rest after a rebalance that never happens
-		e.Kind, *proposed = events.LoadProposal, time.Now()
+		e.Kind, e.Reason, *proposed = events.LoadProposal, "nothing moves, because ObserveOnly is set: "+e.Reason, time.Now()
 		t.Emit(e)
 		return nil
 	}
