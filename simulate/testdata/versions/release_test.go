@@ -17,7 +17,7 @@ func init() {
 	lead := func(h *Host) func(context.Context, old.Term) error {
 		return func(ctx context.Context, term old.Term) error {
 			h.c.terms.begin(ctx, "group "+term.Group, h.Name)
-			h.c.checkFence(member.Fence(term.Fence()))
+			h.c.checkFence(h.Name, member.FencingToken(term.Fence()))
 			<-ctx.Done()
 			return nil
 		}
