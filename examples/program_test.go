@@ -164,13 +164,13 @@ func (p *program) stop() {
 	}
 }
 
-// deadline leaves the test just enough time to report a failure. Programs and ports are real, so a busy
-// machine slows them down.
+// deadline is generous, because programs and ports are real, so a busy machine slows them down.
 func deadline(t *testing.T) time.Time {
-	if end, ok := t.Deadline(); ok {
+	limit := time.Now().Add(3 * time.Minute)
+	if end, ok := t.Deadline(); ok && end.Before(limit) {
 		return end.Add(-10 * time.Second)
 	}
-	return time.Now().Add(10 * time.Minute)
+	return limit
 }
 
 func eventually(t *testing.T, what string, cond func() bool) {

@@ -222,8 +222,8 @@ func (h Hold) check() error {
 // While the group keeps up, there is no backlog and all partitions weigh the
 // same. The baseline keeps a small backlog from moving partitions.
 //
-// Age comes from end offsets that the leader samples every 10 s, not from record
-// timestamps. A new leader therefore sees no backlog for its first 30 s.
+// Age comes from end offsets that the leader samples every 10 s. Only in its
+// first 30 s does a leader rely on record timestamps.
 type LoadPolicy struct {
 	// Every is the interval between checks. The default, 0, disables them.
 	Every time.Duration

@@ -26,7 +26,8 @@ const (
 )
 
 // Lag weighs partitions by their backlog. It tells the age of records from end offsets that it has sampled,
-// because their timestamps come from other clocks. It is safe for concurrent use.
+// because their timestamps come from other clocks. Timestamps stand in only until it has enough samples. It is
+// safe for concurrent use.
 type Lag struct {
 	// RetryDelay returns how long records wait in a topic before they are due. It may be nil.
 	RetryDelay func(topic string) time.Duration
@@ -40,6 +41,8 @@ type consumedLog struct {
 	at     int64 // the group's offset
 	recent int64 // all earlier offsets have been due for lagWindow
 	end    int64 // recent, plus the records that become due in one lagWindow
+
+	young bool // the samples do not reach back far enough, so end is the end offset and recent is unknown
 }
 
 // Sample records the end offsets of the topics, and forgets all other topics. Call it every [SampleInterval].
@@ -61,6 +64,9 @@ func (l *Lag) record(parts []kgox.TopicPartition, ends map[kgox.TopicPartition]i
 			h = h.add(sample{now, end}, delay)
 			recent, received := h.window(now.Add(-delay))
 			logs[tp] = &consumedLog{recent: recent, end: recent + received}
+			if h.before(now.Add(-delay-lagWindow)) < 0 {
+				logs[tp] = &consumedLog{end: end, young: true}
+			}
 		}
 		histories[tp] = h
 	}
@@ -68,7 +74,7 @@ func (l *Lag) record(parts []kgox.TopicPartition, ends map[kgox.TopicPartition]i
 	return logs
 }
 
-// Weights returns the weights of all partitions of the topics. They are equal until a sample is lagWindow old.
+// Weights returns the weights of all partitions of the topics.
 func (l *Lag) Weights(ctx context.Context, c *channel.Channel, topics []assign.Topic) (map[string][]float64, error) {
 	parts := partitionsOf(topics)
 	if len(parts) == 0 {
@@ -79,7 +85,10 @@ func (l *Lag) Weights(ctx context.Context, c *channel.Channel, topics []assign.T
 	var logs map[kgox.TopicPartition]*consumedLog
 	var all sync.WaitGroup
 	all.Go(func() { starts = offsets(ctx, c, parts, kgox.AtStart) })
-	all.Go(func() { logs = l.record(parts, offsets(ctx, c, parts, kgox.AtEnd)) })
+	all.Go(func() {
+		logs = l.record(parts, offsets(ctx, c, parts, kgox.AtEnd))
+		l.guessAges(ctx, c, logs)
+	})
 	commits, err := request.Commits(ctx, c, parts)
 	all.Wait()
 	if err != nil {
@@ -108,6 +117,39 @@ func (l *Lag) Weights(ctx context.Context, c *channel.Channel, topics []assign.T
 		return nil, errors.New("the lag of every partition is unknown, because the brokers did not respond or rejected the request; check their logs")
 	}
 	return weighLag(topics, logs), nil
+}
+
+// guessAges completes young logs from record timestamps. Otherwise each new leader would undo its predecessor's
+// moves in the middle of a backlog.
+func (l *Lag) guessAges(ctx context.Context, c *channel.Channel, logs map[kgox.TopicPartition]*consumedLog) {
+	byDelay := make(map[time.Duration][]kgox.TopicPartition)
+	for tp, log := range logs {
+		if log.young {
+			byDelay[l.delay(tp.Topic)] = append(byDelay[l.delay(tp.Topic)], tp)
+		}
+	}
+	for delay, parts := range byDelay {
+		due := time.Now().Add(-delay)
+		recent := offsets(ctx, c, parts, due.Add(-lagWindow).UnixMilli())
+		var pending map[kgox.TopicPartition]int64
+		if delay > 0 {
+			pending = offsets(ctx, c, parts, due.UnixMilli())
+		}
+		for _, tp := range parts {
+			log := logs[tp]
+			if first, known := pending[tp]; known && first >= 0 {
+				log.end = min(log.end, first)
+			}
+			switch first, known := recent[tp]; {
+			case !known:
+				log.end = 0
+			case first < 0: // no recent record
+				log.recent = log.end
+			default:
+				log.recent = min(first, log.end)
+			}
+		}
+	}
 }
 
 func (l *Lag) delay(topic string) time.Duration {
