@@ -233,3 +233,23 @@ func TestAutoBalanceRespectsOtherOptions(t *testing.T) {
 		}
 	})
 }
+
+func TestTheLeaderReportsAMemberWithoutAutoBalance(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, k *membertest.Kafka) {
+		k.CreateTopic("t", 2)
+		subjects := make(chan string, 100)
+		var cfg member.Config
+		cfg.OnEvent = func(e member.Event) {
+			if e.Kind == member.EventLoadUnknown {
+				subjects <- e.Subject
+			}
+		}
+		runAutoBalanced(t, k, cfg, time.Millisecond)
+		time.Sleep(5 * time.Second)
+		plain := k.Start(member.Config{Group: "g", Topics: []string{"t"}}, func(context.Context, []*kgo.Record) error { return nil })
+		produceEachSecond(k, 100, 0, 1)
+		if id, _ := plain.Client().GroupMetadata(); len(subjects) != 1 || <-subjects != id {
+			t.Errorf("got %d further reports, want one about %s", len(subjects), id)
+		}
+	})
+}

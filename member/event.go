@@ -56,7 +56,8 @@ const (
 	EventLeadDone EventKind = "lead-done"
 	// EventLoadUnknown: the leader could not determine the group's load for
 	// [HooksConfig.ReplanOnLoad] or [Config.AutoBalance]. [Event.Err] is the
-	// cause. The leader tries again at the next periodic check.
+	// cause. The leader tries again at the next periodic check. If members send no
+	// measurements, [Event.Subject] is one of them; that is reported once an hour.
 	EventLoadUnknown EventKind = "load-unknown"
 	// EventLoadRebalance: Config.AutoBalance is triggering a rebalance.
 	// Event.Reason says why, Event.Subject is the busiest member at risk, and

@@ -136,6 +136,7 @@ func TestAutoscaling(t *testing.T) {
 		t.Skip("a benchmark: pass -scale with a seed")
 	}
 	for _, s := range scaleScenarios(*scaleSeed) {
+		var lagP99, lagMinutes float64
 		for _, by := range []string{"lag", "needed"} {
 			t.Run(s.name+"/"+by, func(t *testing.T) {
 				membertest.Test(t, func(t *testing.T, k *membertest.Kafka) {
@@ -147,7 +148,14 @@ func TestAutoscaling(t *testing.T) {
 					}
 					t.Logf("%d to %d members, %.0f member-minutes, %d rebalances, p99 %.1f s", least, most, minutes, d.rebalanced, p99)
 					if d.byLag {
+						lagP99, lagMinutes = p99, minutes
 						return
+					}
+					if lagMinutes > 0 && minutes >= lagMinutes {
+						t.Errorf("got %.0f member-minutes, want fewer than the lag scaler's %.0f", minutes, lagMinutes)
+					}
+					if lagP99 > 0 && s.limit == member.ScaleLimitDownstream && p99 > lagP99 {
+						t.Errorf("got a p99 wait of %.1f s, want at most the lag scaler's %.1f s", p99, lagP99)
 					}
 					if least < s.least || most > s.most {
 						t.Errorf("got %d to %d members, want %d to %d", least, most, s.least, s.most)

@@ -14,11 +14,11 @@ const maxIdle = 0.02
 func (l *loads) assign(g assign.Group, a assign.Assignor) (assign.Plan, error) {
 	b, isBalanced := a.(assign.Balanced)
 	idle := assign.Group{Members: l.declared(g.Members)}
-	topics := slices.Clone(g.Topics)
+	topics, coPartitioned, isSpread := slices.Clone(g.Topics), slices.Concat(b.CoPartition...), make(map[string]bool)
 	for i, t := range topics {
-		if isBalanced && l.isIdle(t.Name) && !slices.Contains(slices.Concat(b.CoPartition...), t.Name) {
+		if isBalanced && l.isIdle(t.Name) && !slices.Contains(coPartitioned, t.Name) {
 			t.Weights, topics[i].Weights = nil, make([]float64, t.Partitions)
-			idle.Topics = append(idle.Topics, t)
+			idle.Topics, isSpread[t.Name] = append(idle.Topics, t), true
 		}
 	}
 	if len(idle.Topics) == 0 || len(idle.Topics) == len(topics) || hasCaps(g) {
@@ -32,9 +32,8 @@ func (l *loads) assign(g assign.Group, a assign.Assignor) (assign.Plan, error) {
 	g.Topics, g.Members = topics, slices.Clone(g.Members)
 	for i := range g.Members {
 		m := &g.Members[i]
-		m.Owned = append(slices.DeleteFunc(slices.Clone(m.Owned), func(tp assign.TopicPartitions) bool {
-			return slices.ContainsFunc(idle.Topics, func(t assign.Topic) bool { return t.Name == tp.Topic })
-		}), spread.Assignment[m.ID]...)
+		busy := slices.DeleteFunc(slices.Clone(m.Owned), func(tp assign.TopicPartitions) bool { return isSpread[tp.Topic] })
+		m.Owned = append(busy, spread.Assignment[m.ID]...)
 	}
 	return assign.NewReview(g).Assign(a)
 }

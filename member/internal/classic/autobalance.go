@@ -67,6 +67,10 @@ func (g *Group) checkLoad(t *term, s kgox.Settings, proposed *time.Time) error {
 		return nil
 	}
 	g.cfg.Owner.Scaler.Update(time.Now(), policy, group)
+	if silent := policy.Silent(group); len(silent) > 0 {
+		t.Emit(events.Event{Kind: events.LoadUnknown, Subject: silent[0],
+			Err: fmt.Errorf("%d of %d members send no load measurements, such as %s: set Config.AutoBalance on every member", len(silent), len(group.Members), silent[0])})
+	}
 	proposal, oversized := policy.Check(group)
 	for _, p := range oversized {
 		t.Emit(events.Event{Kind: events.HotPartition, Topic: p.Topic, Partition: p.Partition,
