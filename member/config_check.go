@@ -175,7 +175,7 @@ var ownedOptions = map[string]string{
 	"AutoCommitInterval":          "set Config.CommitInterval",
 	"AutoCommitCallback":          "use Config.OnEvent",
 	"GreedyAutoCommit":            "remove it; the member commits handled records itself",
-	"TransactionalID":             "use Hooks with your own kgo.GroupTransactSession",
+	"TransactionalID":             "use transact.Run, which sets one per partition",
 }
 
 // checkNoneNil rejects nil options, on which kgo panics. whose is "member" or "election".

@@ -1,0 +1,29 @@
+// Package transact copies records from Kafka to Kafka exactly once. Under
+// read_committed, the output of each input record appears once, and in the order
+// of its input partition, whichever members or brokers fail.
+//
+// Each input partition has its own producer and transactions. A slow partition
+// therefore holds up no other, and a graceful rebalance aborts no transaction.
+//
+// # The second group
+//
+// A transaction commits the partition's next offset to a group without members,
+// named GROUP.transact. The member commits to its own group as usual, which trails
+// by up to Config.CommitInterval. A new owner fences the previous one through the
+// partition's transactional ID, GROUP.transact/TOPIC/PARTITION, and then resumes
+// from the higher of the two offsets.
+//
+// # Failures
+//
+// A transaction that fails is aborted, and retried with a new producer until it
+// succeeds. If its result is unknown, the offset in the second group decides. Such
+// retries emit member.EventHandlerFailed, but do not count toward Config.Attempts,
+// so an outage never causes a record to be skipped or dead-lettered.
+//
+// An error of the [Transform] affects only its record, as with [member.Each]. If
+// the brokers reject an output record as too large or invalid, that is a
+// [member.Permanent] error of its batch.
+//
+// Dead letters are written outside the transaction, at least once. After a crash,
+// a dead-lettered record may be transformed again, and may then succeed.
+package transact
