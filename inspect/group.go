@@ -54,6 +54,12 @@ type Group struct {
 	// other groups, and if the election has no members. If the winner is unknown, as during a
 	// rebalance, it is nil and the answer has a warning.
 	Elected *Elected `json:"elected"`
+	// TransactGroup names the group that holds the offsets of this group's transactions, if its
+	// members have used transact.Run. On that second group, TransactOf names this one. Its lag means
+	// nothing, because input without output is not committed there. Both are nil otherwise.
+	// TransactGroup needs DESCRIBE on the second group, and for a named group [GroupDetails.Lag].
+	TransactGroup *string `json:"transactGroup,omitempty"`
+	TransactOf    *string `json:"transactOf,omitempty"`
 	// Coordinator is the broker that described the group.
 	Coordinator *int32 `json:"coordinator"`
 	// OffsetsPartition is the partition of __consumer_offsets that stores the group.

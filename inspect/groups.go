@@ -120,7 +120,8 @@ func (in *Inspector) DescribeGroups(ctx context.Context, details GroupDetails, g
 	listing := in.cluster.Groups(listCtx, metadata.Brokers, groups)
 	cancel()
 	in.cluster.DetectConcealed(ctx, topic, listing)
-	if len(groups) == 0 {
+	named := len(groups) > 0
+	if !named {
 		if listing.Responded == 0 && len(listing.Problems) > 0 {
 			answer, err := answer.fail(listing.Problems[0])
 			answer.missing(listing.Problems[1:]...)
@@ -150,7 +151,8 @@ func (in *Inspector) DescribeGroups(ctx context.Context, details GroupDetails, g
 	if len(described.groups) > 0 {
 		answer.warn(in.cluster.InferPlacement(ctx, topic, groups...)...)
 	}
-	in.addDetails(ctx, details, described.groups, topic, &answer)
+	relateTransactGroups(described.groups, listing)
+	in.addDetails(ctx, details, named, described.groups, topic, &answer)
 	answer.Data = []Group{}
 	for _, name := range groups {
 		if group := described.groups[name]; group != nil {
@@ -163,11 +165,11 @@ func (in *Inspector) DescribeGroups(ctx context.Context, details GroupDetails, g
 
 // addDetails reads the log and the lag concurrently, which is safe because they set different
 // fields.
-func (in *Inspector) addDetails(ctx context.Context, details GroupDetails, groups map[string]*Group, topic *rpc.OffsetsTopic, answer *Answer[[]Group]) {
+func (in *Inspector) addDetails(ctx context.Context, details GroupDetails, named bool, groups map[string]*Group, topic *rpc.OffsetsTopic, answer *Answer[[]Group]) {
 	var lagErrors, lagWarnings []Problem
 	var lag sync.WaitGroup
 	if details.Lag && len(groups) > 0 {
-		lag.Go(func() { lagErrors, lagWarnings = in.addLags(ctx, groups, details.Age) })
+		lag.Go(func() { lagErrors, lagWarnings = in.addLags(ctx, groups, details.Age, named) })
 	}
 	revoking := map[string]map[string][]TopicPartitions{}
 	if details.Log {

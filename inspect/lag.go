@@ -186,7 +186,7 @@ type lagReader struct {
 
 // addLags sets the lag of groups and their members. It reads committed offsets before end offsets;
 // otherwise a group that is caught up could appear to be past the log end.
-func (in *Inspector) addLags(ctx context.Context, groups map[string]*Group, ages bool) (errors, warnings []Problem) {
+func (in *Inspector) addLags(ctx context.Context, groups map[string]*Group, ages, named bool) (errors, warnings []Problem) {
 	l := &lagReader{in: in, groups: groups}
 	stepCtx, cancel := rpc.Step(ctx, 0.5)
 	l.readCommits(stepCtx)
@@ -227,6 +227,9 @@ func (in *Inspector) addLags(ctx context.Context, groups map[string]*Group, ages
 	}
 	if ages {
 		l.warnings = append(l.warnings, in.addAges(ctx, groups, found.ByName, committedAt)...)
+	}
+	if named {
+		l.findTransactGroups(ctx)
 	}
 	return l.errors, l.warnings
 }

@@ -229,9 +229,12 @@ func (a *Actor) previewDeletion(ctx context.Context, group string, partitions []
 	case otherTool(d.group) != "":
 		d.saved = nil
 		warn(CodeNoUndo, "the deletion cannot be undone, because groupctl cannot reset the %s group %q", *d.group.Type, group)
+	case d.group.TransactOf != nil:
+		warn(CodeKeepsState, "%s", stopTransacting(d.group))
 	case assignsManually(d.group, committed):
 		warn(CodeKeepsState, "no member has ever joined the group %q, so its client may assign partitions manually, as Flink does: a running client cannot be detected, and would commit these offsets again; stop it first", group)
 	}
+	d.answer.Warnings = append(d.answer.Warnings, a.transactedRemain(ctx, group, committed)...)
 	if len(kept) == 0 { // the coordinator deletes an empty group without offsets
 		d.answer.Warnings = append(d.answer.Warnings, tokensRestart(group, highestFence(committed))...)
 	}

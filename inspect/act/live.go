@@ -260,6 +260,9 @@ func (r *liveReset) move(ctx context.Context) error {
 		if err := r.replan(ctx, committed); err != nil {
 			return err
 		}
+		if problems := r.actor.checkTransacted(ctx, reset, committed); problems != nil {
+			return problems[0]
+		}
 		before := SavedOffsets{ClusterID: r.answer.ClusterID, Group: reset.Group}
 		for _, row := range reset.Partitions {
 			before.Offsets = append(before.Offsets, SavedOffset{TopicPartition: row.TopicPartition, Commit: row.From})

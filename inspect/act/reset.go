@@ -104,8 +104,8 @@ type Commit struct {
 // those in which the other group has committed.
 //
 // Positions behave as in Kafka's ConsumerGroupCommand. An out-of-range offset is replaced by the
-// nearest valid one, with a warning. Errors reports active members ([CodeGroupNotEmpty]) and each
-// partition that could not be planned; [Actor.Reset] rejects such a plan.
+// nearest valid one, with a warning. Errors reports active members ([CodeGroupNotEmpty]), each
+// partition that could not be planned, and [CodeTransacted]; [Actor.Reset] rejects such a plan.
 //
 // The warning [CodeKeepsState] means that the group appears to use RunPartitions, Kafka Streams or
 // Flink, whose state a reset does not rewind. [CodeRewindsCopies] means that the reset also rewinds
@@ -174,6 +174,7 @@ func (a *Actor) PlanReset(ctx context.Context, group string, position Position, 
 		}
 	}
 	answer.Warnings = slices.Concat(answer.Warnings, likelyMistake(answer.Data, position, time.Now()), clamped)
+	answer.Errors = append(answer.Errors, a.checkTransacted(ctx, answer.Data, committed)...)
 	if !named {
 		answer.Warnings = append(answer.Warnings, rewoundCopies(answer.Data)...)
 	}

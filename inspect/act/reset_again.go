@@ -67,8 +67,8 @@ func recreatedTopics(plan *Reset, was, now map[string]string) (warnings []inspec
 // rejects such a plan. Set anyway to true to turn both errors into warnings, and to replace an
 // out-of-range target with the nearest valid offset.
 //
-// The new plan inherits the errors of the earlier plan, except [CodeGroupNotEmpty] and
-// [CodeCannotPause]. It checks again whether the group has members. In other respects, PlanAgain
+// The new plan inherits the errors of the earlier plan, except [CodeGroupNotEmpty],
+// [CodeCannotPause] and [CodeTransacted], which it checks again. In other respects, PlanAgain
 // behaves like [Actor.PlanReset].
 func (a *Actor) PlanAgain(ctx context.Context, plan inspect.Answer[*Reset], anyway bool) (inspect.Answer[*Reset], error) {
 	if plan.Data == nil {
@@ -89,7 +89,7 @@ func (a *Actor) PlanAgain(ctx context.Context, plan inspect.Answer[*Reset], anyw
 	})
 	answer.Warnings = append(answer.Warnings, warnings...)
 	for _, p := range plan.Errors { // the plan has no rows for these errors, so they were not rechecked
-		if p.Code != CodeGroupNotEmpty && p.Code != CodeCannotPause {
+		if p.Code != CodeGroupNotEmpty && p.Code != CodeCannotPause && p.Code != CodeTransacted {
 			answer.Errors = append(answer.Errors, p)
 		}
 	}
@@ -155,6 +155,7 @@ func (a *Actor) planCommits(ctx context.Context, cluster *string, group string, 
 		row.measure()
 		answer.Data.Partitions = append(answer.Data.Partitions, row)
 	}
+	answer.Errors = append(answer.Errors, a.checkTransacted(ctx, answer.Data, committed)...)
 	return answer, nil
 }
 

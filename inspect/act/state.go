@@ -12,7 +12,6 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/internal/exchange"
 	"github.com/groupkit/groupkit/inspect/predict"
-	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
 // CodeKeepsState warns that the group appears to use member.Member.RunPartitions, Kafka Streams or
@@ -38,10 +37,11 @@ func (a *Actor) stateKept(ctx context.Context, group inspect.Group, committed ma
 	warn := func(format string, args ...any) []inspect.Problem {
 		return []inspect.Problem{{Code: CodeKeepsState, Target: group.Group, Message: fmt.Sprintf(format, args...)}}
 	}
-	for _, commit := range committed {
-		if memberbytes.ReadOwner(commit.Metadata) > 0 {
-			return warn("the group %q has been consumed with RunPartitions: a reset does not rewind its handlers' state, and has no effect if their Start returns an offset from their own store; in that case, stop the members and change the offset in the store", group.Group)
-		}
+	if usesRunPartitions(committed) {
+		return warn("the group %q has been consumed with RunPartitions: a reset does not rewind its handlers' state, and has no effect if their Start returns an offset from their own store; in that case, stop the members and change the offset in the store", group.Group)
+	}
+	if group.TransactOf != nil {
+		return warn("%s", stopTransacting(group))
 	}
 	if sign := a.signOfStreams(ctx, group, committed); sign != "" {
 		return warn("the group %q appears to be a Kafka Streams application, judging by %s: offsets alone do not rewind its state stores; if it is one, preview a full reset with kafka-streams-application-reset.sh --dry-run", group.Group, sign)

@@ -271,17 +271,18 @@ func TestUnknownValuesAreNotZero(t *testing.T) {
 }
 
 // New dead-letter records must not look like a stuck consumer group.
-func TestTheProgressOfReplaysHasNoSeries(t *testing.T) {
+func TestTheProgressOfReplaysAndTransactionsHasNoSeries(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t)
 		produce(t, fake, 5)
 		const progress, other = "orders.replay-0123456789ab", "payments.replay-0123456789ab" // other is a real consumer of orders
 		commit(t, fake, progress, 2)
 		commit(t, fake, other, 2)
+		commit(t, fake, "billing.transact", 2)
 		exporter := start(t, fake.NewClient(t), metrics.Options{})
 		await(t, exporter, `groupkit_group_lag{group="`+other+`"}`, 3)
-		if text := string(exporter.Text()); strings.Contains(text, progress) {
-			t.Errorf("want no series for %s, got:\n%s", progress, text)
+		if text := string(exporter.Text()); strings.Contains(text, progress) || strings.Contains(text, "billing.transact") {
+			t.Errorf("want no series for %s or billing.transact, got:\n%s", progress, text)
 		}
 		exporter = start(t, fake.NewClient(t), metrics.Options{Groups: []string{progress}})
 		await(t, exporter, `groupkit_group_lag{group="`+progress+`"}`, 3)

@@ -16,7 +16,7 @@ type group struct {
 	// described is the latest description, without its lag, which is in
 	// partitions.
 	described  inspect.Group
-	isProgress bool // a dead-letter replay's progress group, whose lag is meaningless
+	isProgress bool // it only stores the progress of a replay or of transactions, so its lag is meaningless
 	excluded   bool // by Options.Exclude
 	partitions map[partitionKey]*partition
 	// stalled has the stalls that Watch reports.
@@ -133,7 +133,7 @@ func (e *Exporter) applyPoll(at time.Time, answer inspect.Answer[[]inspect.Group
 func (g *group) update(found inspect.Group, at time.Time, hasCommits bool) bool {
 	before := g.described
 	g.described = found
-	g.isProgress = deadletters.IsProgress(found)
+	g.isProgress = deadletters.IsProgress(found) || found.TransactOf != nil
 	g.described.Lag = nil
 	if found.State == nil {
 		g.described.State = before.State

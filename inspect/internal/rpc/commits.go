@@ -2,6 +2,8 @@ package rpc
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,9 +19,13 @@ type CommittedOffset struct {
 	Lag int64
 	// LoadNote is the commit's metadata if that has a [memberbytes.LoadNote], and otherwise empty.
 	LoadNote string
+	// Claimed is whether a member has started the partition with RunPartitions.
+	Claimed bool
 	// Err is the partition-level error.
 	Err error
 }
+
+func isClaimed(metadata *string) bool { return metadata != nil && memberbytes.ReadOwner(*metadata) > 0 }
 
 func withLoad(metadata *string) string {
 	if metadata == nil || !strings.Contains(*metadata, memberbytes.LoadNote) {
@@ -32,6 +38,18 @@ func withLoad(metadata *string) string {
 type GroupCommits struct {
 	ByName map[string]map[int32]CommittedOffset
 	ByID   map[[16]byte]map[int32]CommittedOffset
+}
+
+// Claimed reports whether any partition is [CommittedOffset.Claimed].
+func (c *GroupCommits) Claimed() bool {
+	for _, partitions := range slices.AppendSeq(slices.Collect(maps.Values(c.ByName)), maps.Values(c.ByID)) {
+		for _, commit := range partitions {
+			if commit.Claimed {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func (c *GroupCommits) topic(name string, id [16]byte) map[int32]CommittedOffset {
@@ -97,7 +115,7 @@ func ReadCommits(resp *kmsg.OffsetFetchResponse, groups []string, results map[st
 		for _, t := range g.Topics {
 			of := commits.topic(t.Topic, t.TopicID)
 			for _, p := range t.Partitions {
-				of[p.Partition] = CommittedOffset{Offset: p.Offset, Lag: -1, LoadNote: withLoad(p.Metadata), Err: kerr.ErrorForCode(p.ErrorCode)}
+				of[p.Partition] = CommittedOffset{Offset: p.Offset, Lag: -1, LoadNote: withLoad(p.Metadata), Claimed: isClaimed(p.Metadata), Err: kerr.ErrorForCode(p.ErrorCode)}
 			}
 		}
 		results[g.Group] = GroupResult[*GroupCommits]{commits, kerr.ErrorForCode(g.ErrorCode)}
@@ -111,7 +129,7 @@ func commitsOfOne(resp *kmsg.OffsetFetchResponse) GroupResult[*GroupCommits] {
 	for _, t := range resp.Topics {
 		of := commits.topic(t.Topic, [16]byte{})
 		for _, p := range t.Partitions {
-			of[p.Partition] = CommittedOffset{Offset: p.Offset, Lag: -1, LoadNote: withLoad(p.Metadata), Err: kerr.ErrorForCode(p.ErrorCode)}
+			of[p.Partition] = CommittedOffset{Offset: p.Offset, Lag: -1, LoadNote: withLoad(p.Metadata), Claimed: isClaimed(p.Metadata), Err: kerr.ErrorForCode(p.ErrorCode)}
 			if err == nil && resp.Version < 2 {
 				err = kerr.ErrorForCode(p.ErrorCode) // v0 and v1 have no group-level error
 			}

@@ -34,6 +34,9 @@ and PAYLOAD is the data that it published, such as its address. The winner can d
 Kafka's group leader, which only runs the election; -o wide marks that member in the COUNTS
 column. In JSON, the winner is .elected.member and the group leader is .leader.
 
+TRANSACTIONS-COMMIT-TO names the second group of a group that uses transact.Run. That group
+has no members, and its lag means nothing.
+
 Tables shorten member ids and omit redundant values: a client id that is already the start of
 the member id, and a subscription that matches the assigned topics. -o wide and -o json show
 everything.
@@ -121,6 +124,7 @@ func groupTables(t *output.Table, groups []inspect.Group, partitions bool) {
 		}
 		t.Row(append(append(cells, groupLeader(t, g, who)), electedCells(t, g, who)...)...)
 	}
+	transactTable(t, groups)
 	memberTable(t, groups, who)
 	row := groupRows(t, len(groups) > 1)
 	warmUpTable(t, row, groups, who)

@@ -61,7 +61,7 @@ func (l *limits) evaluate(answer *inspect.Answer[[]inspect.Group]) {
 		})
 	}
 	for _, g := range answer.Data {
-		if l.allGroups && deadletters.IsProgress(g) {
+		if l.allGroups && (deadletters.IsProgress(g) || g.TransactOf != nil) {
 			continue
 		}
 		if l.hasLag() {

@@ -133,6 +133,22 @@ func groupListTable(t *output.Table, groups []inspect.Group, lag bool) {
 		}
 		row(cells)
 	}
+	transactTable(t, groups)
+}
+
+// transactTable relates groups that use transact.Run to the groups that hold the offsets of their transactions.
+func transactTable(t *output.Table, groups []inspect.Group) {
+	var rows [][]string
+	for _, g := range groups {
+		if g.TransactGroup != nil {
+			rows = append(rows, []string{output.Name(g.Group), output.Name(*g.TransactGroup)})
+		}
+		if g.TransactOf != nil {
+			rows = append(rows, []string{output.Name(*g.TransactOf), output.Name(g.Group)})
+		}
+	}
+	slices.SortFunc(rows, slices.Compare)
+	t.Section(slices.CompactFunc(rows, slices.Equal), "GROUP", "TRANSACTIONS-COMMIT-TO")
 }
 
 // usualProtocol reports whether a group's protocol type is implied by its group type.

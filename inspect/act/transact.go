@@ -1,0 +1,101 @@
+package act
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/inspect/internal/exchange"
+	"github.com/groupkit/groupkit/inspect/predict"
+	"github.com/groupkit/groupkit/internal/memberbytes"
+)
+
+// CodeTransacted means that the group uses transact.Run, whose members skip all records before the
+// offsets in a second group. It is an error for a reset that would rewind past those offsets, and a
+// warning for a deletion that leaves them.
+const CodeTransacted inspect.Code = "TRANSACTED"
+
+func usesRunPartitions(committed map[predict.TopicPartition]Commit) bool {
+	for _, commit := range committed {
+		if memberbytes.ReadOwner(commit.Metadata) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// transacted returns the offsets in the second group of a group that has committed the given ones. Without
+// DESCRIBE on that group there seem to be none.
+func (a *Actor) transacted(ctx context.Context, group string, committed map[predict.TopicPartition]Commit) (kadm.OffsetResponses, error) {
+	if !usesRunPartitions(committed) {
+		return nil, nil
+	}
+	stored, err := exchange.Await(ctx, func() (kadm.OffsetResponses, error) {
+		return kadm.NewClient(a.client).FetchOffsets(ctx, group+memberbytes.TransactSuffix)
+	})
+	if errors.Is(err, kerr.GroupIDNotFound) || errors.Is(err, kerr.GroupAuthorizationFailed) {
+		return nil, nil
+	}
+	return stored, err
+}
+
+// checkTransacted returns a problem if the members would skip the records that a reset rewinds to.
+func (a *Actor) checkTransacted(ctx context.Context, reset *Reset, committed map[predict.TopicPartition]Commit) []inspect.Problem {
+	rewound := slices.DeleteFunc(slices.Clone(reset.Partitions), func(row PartitionReset) bool {
+		return row.From == nil || row.To != nil && row.To.Offset >= row.From.Offset
+	})
+	if len(rewound) == 0 {
+		return nil
+	}
+	second := reset.Group + memberbytes.TransactSuffix
+	stored, err := a.transacted(ctx, reset.Group, committed)
+	if err != nil {
+		return []inspect.Problem{fetchFailed(err, second, fmt.Sprintf("check whether the group %q has offsets of transactions in the group %q", reset.Group, second))}
+	}
+	blocking := map[string][]int32{}
+	for _, row := range rewound {
+		if at, ok := stored.Lookup(row.Topic, row.Partition); ok && at.At > 0 && (row.To == nil || at.At > row.To.Offset) {
+			blocking[row.Topic] = append(blocking[row.Topic], row.Partition)
+		}
+	}
+	var flags []string
+	for _, topic := range slices.Sorted(maps.Keys(blocking)) {
+		if len(blocking[topic]) == len(stored[topic]) {
+			flags = append(flags, "--topic", topic)
+			continue
+		}
+		for _, number := range blocking[topic] {
+			flags = append(flags, "--topic", fmt.Sprintf("%s:%d", topic, number))
+		}
+	}
+	if flags == nil {
+		return nil
+	}
+	return []inspect.Problem{{
+		Code: CodeTransacted, Target: reset.Group,
+		Message: fmt.Sprintf("cannot rewind the group %q: it uses transact.Run, which skips the records before the offsets in the group %q; to write their output again, stop the members, delete those offsets and repeat the reset; preview the deletion with: %s",
+			reset.Group, second, a.command("delete-offsets", second, flags...)),
+	}}
+}
+
+// transactedRemain warns that the deletion of a group's offsets does not make its members start over.
+func (a *Actor) transactedRemain(ctx context.Context, group string, committed map[predict.TopicPartition]Commit) []inspect.Problem {
+	if stored, _ := a.transacted(ctx, group, committed); len(stored) == 0 { // the warning is best effort
+		return nil
+	}
+	return []inspect.Problem{{
+		Code: CodeTransacted, Target: group,
+		Message: fmt.Sprintf("the group %q uses transact.Run, which keeps skipping the records before the offsets in the group %q; to start over, delete those offsets too", group, group+memberbytes.TransactSuffix),
+	}}
+}
+
+// stopTransacting is the warning for a change to a second group.
+func stopTransacting(second inspect.Group) string {
+	return fmt.Sprintf("the group %q holds the offsets of the transactions of the group %q: stop that group's members gracefully first, or they may repeat output", second.Group, *second.TransactOf)
+}

@@ -1,0 +1,58 @@
+package act_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/inspect/act"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+)
+
+func TestARewindThatTransactionsWouldSkipIsRefused(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake, client, _ := newFilledGroup(t)
+		producer := fake.NewClient(t, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		for range 5 {
+			producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Partition: 1})
+		}
+		var stored kadm.Offsets
+		for partition, at := range []int64{5, 2} {
+			commitWithMetadata(t, client, "orders", int32(partition), 5, "m groupkit.owner=70")
+			stored.AddOffset("orders", int32(partition), at, -1)
+		}
+		a, ctx := act.New(client), t.Context()
+		orders := inOrders(-1)
+		earlier, _ := a.PlanReset(ctx, "workers", act.ToStart(), orders)
+		if err := kadm.NewClient(client).CommitAllOffsets(ctx, "workers.transact", stored); err != nil || len(earlier.Errors) > 0 {
+			t.Fatalf("got %v and %v, want a plan without errors before the second group exists", err, earlier.Errors)
+		}
+
+		errorsOf := func(answer inspect.Answer[*act.Reset], _ error) []inspect.Problem { return answer.Errors }
+		for command, problems := range map[string][]inspect.Problem{
+			"--topic orders":   errorsOf(a.PlanAgain(ctx, earlier, true)),
+			"--topic orders:0": errorsOf(a.PlanReset(ctx, "workers", act.ToOffset(3), orders)),
+		} {
+			if want := "group delete-offsets workers.transact " + command; len(problems) != 1 || problems[0].Code != act.CodeTransacted || !strings.HasSuffix(problems[0].Message, want) {
+				t.Errorf("got %v, want TRANSACTED with the command %q", problems, want)
+			}
+		}
+		if problems := errorsOf(a.PlanReset(ctx, "workers", act.ToEnd(), orders)); len(problems) > 0 {
+			t.Errorf("got %v for a reset to the end, want no error", problems)
+		}
+		if removal, _ := a.PreviewDeleteGroup(ctx, "workers"); !slices.Contains(codesOf(removal.Warnings), act.CodeTransacted) {
+			t.Errorf("got the warnings %v for a deletion, want TRANSACTED", removal.Warnings)
+		}
+
+		if _, err := a.DeleteOffsets(ctx, "workers.transact", orders); err != nil {
+			t.Fatal(err)
+		}
+		if problems := errorsOf(a.PlanReset(ctx, "workers", act.ToStart(), orders)); len(problems) > 0 {
+			t.Errorf("got %v after the suggested deletion, want no error", problems)
+		}
+	})
+}
