@@ -148,7 +148,7 @@ func compareWorkloads(t *testing.T, seeds []uint64, run func(scenario, uint64) r
 }
 
 func TestRandomWorkloadsWithRealMembers(t *testing.T) {
-	compareWorkloads(t, seedsOr(36, 47), func(s scenario, seed uint64) (r result) {
+	compareWorkloads(t, seedsOr(5021, 47), func(s scenario, seed uint64) (r result) {
 		membertest.Test(t, func(t *testing.T, k *membertest.Kafka) { r = s.runMembers(t, k, seed) })
 		return r
 	})
