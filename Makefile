@@ -10,7 +10,7 @@ PLUGINS := plugin/otel plugin/prom
 # Modules whose code is checked.
 MODULES := . examples/stateful integration integration/browser simulate bench tools $(PLUGINS)
 
-.PHONY: help demo kafka playground test unit unit-race unit-modules simulate compare compare-balance fuzz mutate integration full predict soak lint vulncheck bench bench-deploy bench-skew bench-inspect cost
+.PHONY: help demo kafka playground test unit unit-race unit-modules simulate compare compare-balance fuzz mutate integration full predict soak lint vulncheck bench bench-deploy bench-skew bench-inspect bench-transact cost
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | expand -t 14
@@ -162,8 +162,11 @@ else ifdef CELLS
 else
 	scripts/debian-packages.sh mvn=maven 'javac=openjdk-17-jdk-headless|openjdk-21-jdk-headless'
 	go test -run NONE -bench . -benchtime 30x ./member/internal/planner
-	integration/engine.sh run -- integration/test.sh $(COST) -bench . ./bench
+	integration/engine.sh run -- integration/test.sh $(COST) -bench . -skip BenchmarkTransact ./bench
 endif
+
+bench-transact: ## transact.Run compared with kgo's GroupTransactSession (7 minutes); ONLY=backlog, deploy or size
+	integration/engine.sh run -- integration/test.sh $(COST) -v -timeout 30m -bench 'BenchmarkTransact/$(ONLY)' ./bench
 
 # Setups to measure alone, such as "groupkit,kgo".
 SETUPS ?=

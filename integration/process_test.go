@@ -30,6 +30,7 @@ type processConfig struct {
 	Seeds        []string
 	Group, Topic string
 	To           string `json:",omitempty"` // the topic to copy to in transactions; empty to only consume
+	ExactlyOnce  bool   `json:",omitempty"` // copy with transact.Run
 }
 
 // A report is one line that a consumer process writes.
@@ -62,7 +63,11 @@ func runProcess() {
 		_, _ = io.Copy(io.Discard, os.Stdin)
 	}()
 	if cfg.To != "" {
-		if err := copyInTransactions(ctx, cfg, send); err != nil {
+		run := copyInTransactions
+		if cfg.ExactlyOnce {
+			run = transformExactlyOnce
+		}
+		if err := run(ctx, cfg, send); err != nil {
 			panic(err)
 		}
 		return

@@ -34,6 +34,7 @@ func TestElections(t *testing.T) {
 		{"a preferred election restores leaders", preferredLeadersAreRestored},
 		{"a preferred election is watched", preferredElectionIsWatched},
 		{"the transactions topic is created on request only", transactionsTopicIsCreatedOnRequest},
+		{"output is exactly once", outputIsExactlyOnce},
 		{"the offsets topic is created on request only", offsetsTopicIsCreatedOnRequest},
 		{"a removed voter becomes an observer", controllerObserves},
 		{"a voter whose broker is fenced still votes", fencedBrokerVotes},
