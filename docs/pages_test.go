@@ -71,6 +71,7 @@ var imports = map[string]string{
 	"slices":     "slices",
 	"slog":       "log/slog",
 	"sql":        "database/sql",
+	"transact":   "github.com/groupkit/groupkit/member/transact",
 	"strconv":    "strconv",
 	"syscall":    "syscall",
 	"testing":    "testing",
@@ -105,6 +106,7 @@ var (
 	anHourAgo time.Time
 
 	book           func(context.Context, *sql.Tx, *kgo.Record) error
+	enrich         func([]byte) []byte
 	handle         func(context.Context, []*kgo.Record) error
 	lead           func(context.Context, member.Term) error
 	loadSnapshot   func(context.Context, string, int32) (member.PartitionHandler, error)
