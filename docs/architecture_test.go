@@ -5,6 +5,7 @@ import (
 	"go/parser"
 	"go/token"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -58,5 +59,38 @@ func TestImportsPointDown(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// In the diagram, "a, b ─► c, d" says that a and b each import c and d.
+func TestDiagramShowsRealImports(t *testing.T) {
+	list := exec.Command("go", "list", "-f", `{{.Name}} {{join .Imports " "}}`, "../member/...", "../inspect/...")
+	out, err := list.Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	imported := make(map[string][]string)
+	for line := range strings.Lines(string(out)) {
+		words := strings.Fields(line)
+		for _, path := range words[1:] {
+			imported[words[0]] = append(imported[words[0]], filepath.Base(path))
+		}
+	}
+	edges := 0
+	for line := range strings.Lines(pages(t)["docs/architecture.md"]) {
+		steps := strings.Split(strings.ReplaceAll(line, ",", " "), "─►")
+		for i, step := range steps[1:] {
+			for _, from := range strings.Fields(steps[i]) {
+				for _, to := range strings.Fields(step) {
+					edges++
+					if !slices.Contains(imported[from], to) {
+						t.Errorf("the diagram has %s ─► %s, want only imports that go list reports", from, to)
+					}
+				}
+			}
+		}
+	}
+	if edges == 0 {
+		t.Error("got no arrow in architecture.md, want a diagram")
 	}
 }
