@@ -157,8 +157,27 @@
 // # Comparison with kgo
 //
 // "make compare" runs the differential simulation, TestNeverWorseThanKgo. Each seed plays one slow or half-broken
-// environment twice, with members and with plain kgo loops. docs/maintainers/simulation.md gives the method, and
-// the top of compare.sh lists the variables.
+// environment twice, with members and with plain kgo loops. The top of compare.sh lists the variables.
+//
+// Six partitions on three brokers each get a 1 kB record per second for three minutes. The network then heals, and the
+// consumers catch up. The seed selects:
+//
+//   - one to three consumers, classic or KIP-848, dynamic or static, with up to 200 ms of handler time per record;
+//   - the default timeouts, a 10 s session with 1 s heartbeats, or a 6 s session with 200 ms heartbeats;
+//   - Lead, HandOver and AutoBalance, for members only;
+//   - round trips of up to 800 ms, limited bandwidth, and a broker or coordinator that takes up to 4 s per request;
+//   - joins, graceful stops, restarts, stalls of up to 8 s, and connections that are silently dropped or reset.
+//
+// The kgo loops use BlockRebalanceOnPoll and AutoCommitMarks, and handle partitions concurrently. On both sides, a
+// consumer that has not exited 30 s after its stop is killed. A seed fails if:
+//
+//   - a record is lost, or members overlap as leaders or as owners of a partition;
+//   - members handle under 90% as many distinct records as kgo within the three minutes;
+//   - the longest wait of a record exceeds 1.5 times kgo's plus 5 s.
+//
+// The last two rules do not apply if twice the sum of the mean round trip and the coordinator's time per request
+// reaches the session timeout. No correct lease with one heartbeat in flight could hold then, because a heartbeat and
+// the next must both complete within a session timeout. Such environments are counted.
 //
 // # Reproducing a run
 //
