@@ -62,7 +62,7 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 	// Read the parts concurrently. Each goroutine writes only its own variables.
 	var (
 		parts      sync.WaitGroup
-		table      *partitionTable
+		table      *partitionTable[predict.Partition]
 		tableErr   error
 		configs    rpc.TopicConfigs
 		gone       []int32
@@ -79,11 +79,11 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 	reading, cancel := rpc.Step(ctx, 0.9)
 	defer cancel()
 	parts.Go(func() {
-		if table, tableErr = in.partitions(reading, racksOf(metadata.Brokers), nil); tableErr == nil {
-			configs = in.cluster.TopicConfigs(reading, topicsOf(table.rows), rpc.MinISRName, uncleanName)
+		if table, tableErr = readPartitions(reading, in, nil, electionRow, electionRowID); tableErr == nil {
+			configs = in.cluster.TopicConfigs(reading, topicsOf(table.rows, electionRowID), rpc.MinISRName, uncleanName)
 			listed := rpc.NodesOf(metadata.Brokers)
-			gone = in.cluster.ListedButFenced(reading, listed, rpc.OutOfSync(listed, table.rows, func(p Partition) (*int32, []int32, []int32) {
-				return p.Leader, p.Replicas, p.ISR
+			gone = in.cluster.ListedButFenced(reading, listed, rpc.OutOfSync(listed, slices.Values(table.rows), func(p predict.Partition) (bool, []int32, []int32) {
+				return p.Leader != predict.NoLeader, p.Replicas, p.ISR
 			}))
 		}
 	})
@@ -151,14 +151,14 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 	for _, b := range metadata.Brokers {
 		up[b.NodeID] = true
 	}
-	c.Partitions = make([]predict.Partition, 0, len(table.rows))
+	c.Partitions = table.rows[:0]
 	for _, row := range table.rows {
 		if len(row.Replicas) > maxReplicas || len(row.ISR) > maxReplicas || len(row.ELR) > maxReplicas {
 			target := fmt.Sprintf("%s-%d", row.Topic, row.Partition)
 			answer.missing(Problem{Code: CodeRequestFailed, Target: target, Message: fmt.Sprintf("the broker reports more than %d replicas for %s, so predictions omit it", maxReplicas, target)})
 			continue
 		}
-		c.Partitions = append(c.Partitions, electionRow(row, configs, up))
+		c.Partitions = append(c.Partitions, configured(row, configs, up))
 		elr = elr || featureErr != nil && len(row.ELR)+len(row.LastKnownELR) > 0
 	}
 	c.ELR = elr
@@ -202,7 +202,7 @@ func (in *Inspector) ignoredUnclean(ctx context.Context, partitions []predict.Pa
 }
 
 // brokersFrom merges live brokers, fenced brokers and replica hosts, sorted by ID.
-func brokersFrom(up []kmsg.MetadataResponseBroker, fenced []kmsg.DescribeClusterResponseBroker, rows []Partition) []predict.Broker {
+func brokersFrom(up []kmsg.MetadataResponseBroker, fenced []kmsg.DescribeClusterResponseBroker, rows []predict.Partition) []predict.Broker {
 	all := map[int32]predict.Broker{}
 	for _, row := range rows {
 		for _, id := range row.Replicas {
@@ -228,20 +228,32 @@ func brokersFrom(up []kmsg.MetadataResponseBroker, fenced []kmsg.DescribeCluster
 	return brokers
 }
 
-func electionRow(row Partition, configs rpc.TopicConfigs, up map[int32]bool) predict.Partition {
+func electionRowID(p predict.Partition) rpc.PartitionID {
+	return rpc.PartitionID{Topic: p.Topic, Partition: p.Partition}
+}
+
+// electionRow converts a partition. FailedReplicas has all offline replicas until [configured].
+func electionRow(row Partition) predict.Partition {
 	p := predict.Partition{
 		Topic: row.Topic, Partition: row.Partition, Replicas: row.Replicas, Leader: predict.NoLeader,
-		ISR: row.ISR, ELR: row.ELR, LastKnownELR: row.LastKnownELR,
+		ISR: row.ISR, ELR: row.ELR, LastKnownELR: row.LastKnownELR, FailedReplicas: row.OfflineReplicas,
 	}
 	if row.Leader != nil {
 		p.Leader = *row.Leader
 	}
-	if minISR, ok := configs.Number(row.Topic, rpc.MinISRName); ok {
+	return p
+}
+
+// configured completes an electionRow with its topic's configuration and the live brokers.
+func configured(p predict.Partition, configs rpc.TopicConfigs, up map[int32]bool) predict.Partition {
+	if minISR, ok := configs.Number(p.Topic, rpc.MinISRName); ok {
 		p.MinISR = int(minISR)
 	}
-	unclean, _ := configs.Value(row.Topic, uncleanName)
+	unclean, _ := configs.Value(p.Topic, uncleanName)
 	p.Unclean = unclean == "true"
-	for _, id := range row.OfflineReplicas {
+	offline := p.FailedReplicas
+	p.FailedReplicas = nil
+	for _, id := range offline {
 		// An offline replica on a live broker means a failed disk.
 		if up[id] {
 			p.FailedReplicas = append(p.FailedReplicas, id)

@@ -270,7 +270,7 @@ func ownershipIn(observed []explain.Observation) ownership {
 		return o.Record == nil && (o.Look == nil || !o.Look.Settled())
 	})
 	slices.SortStableFunc(states, func(a, b explain.Observation) int { return a.At.Compare(b.At) })
-	changes, before := ownership{}, map[rpc.PartitionID]bool{}
+	changes, before := ownership{}, rpc.PartitionSet{}
 	for _, o := range states {
 		var members []watch.Member
 		if o.Record != nil {
@@ -279,13 +279,13 @@ func ownershipIn(observed []explain.Observation) ownership {
 			members = o.Look.Members
 		}
 		now := poll.Assigned(members)
-		for p := range now {
-			if !before[p] {
+		for _, p := range now {
+			if !before.Has(p) {
 				changes[p] = append(changes[p], o.At)
 			}
 		}
-		for p := range before {
-			if !now[p] {
+		for _, p := range before {
+			if !now.Has(p) {
 				changes[p] = append(changes[p], o.At)
 			}
 		}

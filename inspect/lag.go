@@ -203,10 +203,11 @@ func (in *Inspector) addLags(ctx context.Context, groups map[string]*Group, ages
 	l.nameTopics(found)
 
 	// Request each partition once, however many groups consume it.
-	wanted := map[rpc.PartitionID]bool{}
+	wanted, counts := map[rpc.PartitionID]bool{}, make(map[string]int, len(groups))
 	for _, name := range wire.SortedKeys(groups) {
 		l.rows(groups[name], found.ByName, func(row PartitionLag, _ *rpc.CommittedOffset) {
 			wanted[rpc.PartitionID{Topic: row.Topic, Partition: row.Partition}] = true
+			counts[name]++
 		})
 	}
 	all := make([]rpc.PartitionID, 0, len(wanted))
@@ -223,7 +224,7 @@ func (in *Inspector) addLags(ctx context.Context, groups map[string]*Group, ages
 	l.errors = append(l.errors, problems...)
 
 	for _, name := range wire.SortedKeys(groups) {
-		l.addLag(groups[name], found.ByName, ends)
+		l.addLag(groups[name], counts[name], found.ByName, ends)
 	}
 	if ages {
 		l.warnings = append(l.warnings, in.addAges(ctx, groups, found.ByName, committedAt)...)
@@ -371,8 +372,9 @@ func (l *lagReader) rows(group *Group, topics map[string]*rpc.TopicLeaders, each
 	}
 }
 
-func (l *lagReader) addLag(group *Group, topics map[string]*rpc.TopicLeaders, ends map[rpc.PartitionID]rpc.LogEnds) {
-	lag := &GroupLag{Partitions: []PartitionLag{}}
+// addLag sets the lag of a group, which has count rows.
+func (l *lagReader) addLag(group *Group, count int, topics map[string]*rpc.TopicLeaders, ends map[rpc.PartitionID]rpc.LogEnds) {
+	lag := &GroupLag{Partitions: make([]PartitionLag, 0, count)}
 	failed := l.commits[group.Group].Err != nil
 	ofMember := map[string]int64{}
 	var unreadable []string // partitions with an OffsetFetch error

@@ -123,13 +123,15 @@ func (in *Inspector) Partitions(ctx context.Context, topics ...string) (Answer[[
 	return answer, nil
 }
 
-// partitionTable collects partitions from several responses.
-type partitionTable struct {
-	rows     []Partition
+// partitionTable collects partitions from several responses. It converts each to the caller's row
+// type at once, so that a large cluster is in memory only once.
+type partitionTable[Row any] struct {
+	rows     []Row
 	errors   []Problem
 	warnings []Problem
 
-	racks    map[int32]*string
+	convert  func(Partition) Row
+	id       func(Row) rpc.PartitionID
 	wanted   map[string]int // argument index of each named topic; nil for all topics
 	received map[string]bool
 	internal map[string]bool
@@ -137,8 +139,17 @@ type partitionTable struct {
 
 // partitions reads the named topics, or all, including internal ones. It does not read their
 // configuration. It returns an error only if nothing was read.
-func (in *Inspector) partitions(ctx context.Context, racks map[int32]*string, topics []string) (*partitionTable, error) {
-	table := &partitionTable{rows: []Partition{}, racks: racks, received: map[string]bool{}, internal: map[string]bool{}}
+func (in *Inspector) partitions(ctx context.Context, racks map[int32]*string, topics []string) (*partitionTable[Partition], error) {
+	return readPartitions(ctx, in, topics, func(row Partition) Partition { return withRacks(row, racks) }, Partition.id)
+}
+
+func (p Partition) id() rpc.PartitionID {
+	return rpc.PartitionID{Topic: p.Topic, Partition: p.Partition}
+}
+
+// readPartitions is like [Inspector.partitions] for any row type.
+func readPartitions[Row any](ctx context.Context, in *Inspector, topics []string, convert func(Partition) Row, id func(Row) rpc.PartitionID) (*partitionTable[Row], error) {
+	table := &partitionTable[Row]{rows: []Row{}, convert: convert, id: id, received: map[string]bool{}, internal: map[string]bool{}}
 	if len(topics) > 0 {
 		table.wanted = make(map[string]int, len(topics))
 		for index, topic := range topics {
@@ -151,7 +162,7 @@ func (in *Inspector) partitions(ctx context.Context, racks map[int32]*string, to
 			Code: CodeUnsupported, Target: problem.Cluster, Cause: err,
 			Message: "eligible leader replicas are not available: at least one broker does not support DescribeTopicPartitions, which requires Kafka 3.8 or later with KRaft",
 		})
-		err = in.metadataOfPartitions(ctx, table, topics)
+		err = table.addMetadata(ctx, in.cluster, topics)
 	}
 	if err != nil && len(table.received) == 0 {
 		return nil, err
@@ -171,7 +182,7 @@ func racksOf(brokers []kmsg.MetadataResponseBroker) map[int32]*string {
 
 // topic records a topic's status, and reports whether to add its partitions. A topic can span
 // several pages.
-func (t *partitionTable) topic(name *string, code int16, internal bool) bool {
+func (t *partitionTable[Row]) topic(name *string, code int16, internal bool) bool {
 	if name == nil {
 		return false
 	}
@@ -190,11 +201,15 @@ func (t *partitionTable) topic(name *string, code int16, internal bool) bool {
 	return err == nil
 }
 
-func (t *partitionTable) add(row Partition, code int16) {
+func withRacks(row Partition, racks map[int32]*string) Partition {
 	row.Racks = make([]*string, len(row.Replicas))
 	for i, replica := range row.Replicas {
-		row.Racks[i] = t.racks[replica]
+		row.Racks[i] = racks[replica]
 	}
+	return row
+}
+
+func (t *partitionTable[Row]) add(row Partition, code int16) {
 	row.Replicas = wire.EmptyIfNil(row.Replicas)
 	row.ISR = wire.EmptyIfNil(row.ISR)
 	row.OfflineReplicas = wire.EmptyIfNil(row.OfflineReplicas)
@@ -203,23 +218,22 @@ func (t *partitionTable) add(row Partition, code int16) {
 	if len(row.Replicas) > 0 {
 		row.Preferred = wire.Known(row.Replicas[0])
 	}
-	t.rows = append(t.rows, row)
+	t.rows = append(t.rows, t.convert(row))
 	t.errors = append(t.errors, partitionProblem(row, code)...)
 }
 
 // finish sorts the rows and adds an error for each topic that no response included. err is the
 // error of the last request, if any.
-func (t *partitionTable) finish(topics []string, err error) {
-	slices.SortFunc(t.rows, func(a, b Partition) int {
+func (t *partitionTable[Row]) finish(topics []string, err error) {
+	slices.SortFunc(t.rows, func(x, y Row) int {
+		a, b := t.id(x), t.id(y)
 		byTopic := cmp.Compare(a.Topic, b.Topic)
 		if t.wanted != nil {
 			byTopic = cmp.Compare(t.wanted[a.Topic], t.wanted[b.Topic])
 		}
 		return cmp.Or(byTopic, cmp.Compare(a.Partition, b.Partition))
 	})
-	t.rows = slices.CompactFunc(t.rows, func(a, b Partition) bool {
-		return a.Topic == b.Topic && a.Partition == b.Partition
-	})
+	t.rows = slices.CompactFunc(t.rows, func(a, b Row) bool { return t.id(a) == t.id(b) })
 	if err != nil && len(topics) == 0 {
 		t.errors = append(t.errors, problem.From(err, problem.Cluster, "read all of the partitions", "DESCRIBE on the topics"))
 	}
@@ -237,8 +251,8 @@ func (t *partitionTable) finish(topics []string, err error) {
 	}
 }
 
-func (t *partitionTable) omitInternal() {
-	t.rows = slices.DeleteFunc(t.rows, func(row Partition) bool { return t.internal[row.Topic] })
+func (t *partitionTable[Row]) omitInternal() {
+	t.rows = slices.DeleteFunc(t.rows, func(row Row) bool { return t.internal[t.id(row).Topic] })
 }
 
 // partitionProblem converts a partition-level error. An offline leader or replica is normal data,
@@ -253,17 +267,17 @@ func partitionProblem(row Partition, code int16) []Problem {
 }
 
 // topicsOf returns the distinct topics of rows, which must be grouped by topic.
-func topicsOf(rows []Partition) []string {
+func topicsOf[Row any](rows []Row, id func(Row) rpc.PartitionID) []string {
 	var topics []string
 	for i, row := range rows {
-		if i == 0 || row.Topic != rows[i-1].Topic {
-			topics = append(topics, row.Topic)
+		if topic := id(row).Topic; i == 0 || topic != topics[len(topics)-1] {
+			topics = append(topics, topic)
 		}
 	}
 	return topics
 }
 
-func (t *partitionTable) addPage(topic *kmsg.DescribeTopicPartitionsResponseTopic) {
+func (t *partitionTable[Row]) addPage(topic *kmsg.DescribeTopicPartitionsResponseTopic) {
 	if !t.topic(topic.Topic, topic.ErrorCode, topic.IsInternal) {
 		return
 	}
@@ -283,20 +297,20 @@ func (t *partitionTable) addPage(topic *kmsg.DescribeTopicPartitionsResponseTopi
 	}
 }
 
-// metadataOfPartitions is the fallback for brokers without DescribeTopicPartitions.
-func (in *Inspector) metadataOfPartitions(ctx context.Context, table *partitionTable, topics []string) error {
+// addMetadata is the fallback for brokers without DescribeTopicPartitions.
+func (t *partitionTable[Row]) addMetadata(ctx context.Context, cluster *rpc.Cluster, topics []string) error {
 	if len(topics) == 0 {
 		topics = nil // all of them
 	}
-	resp, err := in.cluster.Metadata(ctx, topics)
+	resp, err := cluster.Metadata(ctx, topics)
 	if err != nil {
 		return err
 	}
 	for i := range resp.Topics {
 		topic := &resp.Topics[i]
-		if table.topic(topic.Topic, topic.ErrorCode, topic.IsInternal) {
+		if t.topic(topic.Topic, topic.ErrorCode, topic.IsInternal) {
 			for _, p := range topic.Partitions {
-				table.add(Partition{
+				t.add(Partition{
 					Topic:           *topic.Topic,
 					Partition:       p.Partition,
 					Leader:          wire.Known(p.Leader),

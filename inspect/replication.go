@@ -11,7 +11,7 @@ import (
 // addMinISR sets MinISR and UnderMinISR. Rows whose configuration cannot be read are unchanged,
 // with one problem per cause.
 func (in *Inspector) addMinISR(ctx context.Context, rows []Partition) []Problem {
-	configs := in.cluster.TopicConfigs(ctx, topicsOf(rows), rpc.MinISRName)
+	configs := in.cluster.TopicConfigs(ctx, topicsOf(rows, Partition.id), rpc.MinISRName)
 	var topic string
 	var minISR *int32
 	short := map[int32]bool{} // leaders of partitions with fewer replicas than the minimum

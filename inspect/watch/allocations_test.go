@@ -25,10 +25,11 @@ func TestUnchangedPartitionsAllocateNothing(t *testing.T) {
 }
 
 func TestOnlyAWaitingPartitionHoldsABacklog(t *testing.T) {
-	var s lagState
+	d, at := NewDiffer(Config{}), time.Unix(1, 0)
+	d.Groups(GroupsLook{At: at, Groups: []Group{{Group: "g"}}})
 	for _, o := range []Offset{{Committed: 5, End: 5}, {Committed: 5, End: 9}, {Committed: 9, End: 9}} {
-		s.update(OffsetsLook{At: time.Unix(1, 0)}, o, true, time.Minute)
-		if got, want := s.backlog != nil, o.End > o.Committed; got != want {
+		d.Offsets(OffsetsLook{At: at, Group: "g", Offsets: []Offset{o}})
+		if got, want := len(d.lags["g"]) > 0, o.End > o.Committed; got != want {
 			t.Errorf("committed %d, end %d: got a backlog: %v, want %v", o.Committed, o.End, got, want)
 		}
 	}

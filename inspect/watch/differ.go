@@ -24,7 +24,7 @@ type Differ struct {
 	controllerAt time.Time
 
 	groups  groups
-	lags    map[string]map[partitionKey]*lagState // by group
+	lags    map[string]map[partitionKey]*backlog // by group
 	outages map[outageKey]*outage
 }
 
@@ -61,7 +61,7 @@ func NewDiffer(config Config) *Differ {
 		config: config, named: setOf(config.Topics),
 		lost:    map[partitionKey]lostLeader{},
 		groups:  groups{known: map[string]*groupState{}, held: map[string]*heldGroup{}},
-		lags:    map[string]map[partitionKey]*lagState{},
+		lags:    map[string]map[partitionKey]*backlog{},
 		outages: map[outageKey]*outage{},
 	}
 }

@@ -12,8 +12,13 @@ func (d *Differ) Eligible(partitions []Partition) {
 		if topic == nil {
 			continue
 		}
-		if known := topic.find(p.Partition); known != nil && isSame(*known, p) {
+		stored := topic.find(p.Partition)
+		if stored == nil {
+			continue
+		}
+		if known := stored.partition(p.Topic, topic.lastID); isSame(known, p) {
 			known.ELR, known.LastKnownELR = p.ELR, p.LastKnownELR
+			*stored = stateOf(known)
 		}
 	}
 }

@@ -8,16 +8,12 @@ import (
 	"github.com/groupkit/groupkit/inspect/internal/progress"
 )
 
-// lagState is a group's progress in one partition.
-type lagState struct {
+// backlog tracks how long a partition's records have waited without a new commit. A partition in
+// which no record is waiting has none.
+type backlog struct {
 	committed int64
 	at        time.Time // of the last poll
-	backlog   *backlog  // nil while no record is waiting, to save memory
-}
-
-// backlog tracks how long a partition's records have waited without a new commit.
-type backlog struct {
-	clock progress.Clock
+	clock     progress.Clock
 	// stall is the reported stall, or nil, and since is when it began.
 	stall *LagChange
 	since time.Time
@@ -41,43 +37,43 @@ func (d *Differ) Offsets(look OffsetsLook) []Event {
 	owned, _ := owners(state.reported)
 	lags := d.lags[look.Group]
 	if lags == nil {
-		lags = map[partitionKey]*lagState{}
+		lags = map[partitionKey]*backlog{}
 		d.lags[look.Group] = lags
 	}
 	var events []Event
 	for _, o := range look.Offsets {
 		key := partitionKey{o.Topic, o.Partition}
 		if lags[key] == nil {
-			lags[key] = &lagState{committed: o.Committed}
+			if !o.isWaiting() {
+				continue
+			}
+			lags[key] = &backlog{committed: o.Committed}
 		}
 		was := lags[key].at
 		if change := lags[key].update(look, o, owned[key] != "", d.config.StallAfter); change != nil {
 			change.Owner = cmp.Or(memberRef(state.reported, owned[key]), change.Owner)
 			events = append(events, Event{Kind: KindLag, At: look.At, After: was, Lag: change})
 		}
+		if !o.isWaiting() {
+			delete(lags, key)
+		}
 	}
 	return append(events, expire(lags, look.At)...)
 }
 
+func (o Offset) lag() int64 { return max(o.End-max(o.Committed, o.From, 0), 0) }
+
+func (o Offset) isWaiting() bool { return o.lag() > 0 && !o.CaughtUp }
+
 // update applies one poll, and returns the change to report, or nil.
-func (s *lagState) update(look OffsetsLook, o Offset, owned bool, stallAfter time.Duration) *LagChange {
-	lag := max(o.End-max(o.Committed, o.From, 0), 0)
-	moved, waiting := o.Committed != s.committed, lag > 0 && !o.CaughtUp
-	s.committed, s.at = o.Committed, look.At
-	if waiting && s.backlog == nil {
-		s.backlog = &backlog{}
-	}
-	b := s.backlog
-	if b == nil {
-		return nil
-	}
+func (b *backlog) update(look OffsetsLook, o Offset, owned bool, stallAfter time.Duration) *LagChange {
+	moved, waiting := o.Committed != b.committed, o.isWaiting()
+	b.committed, b.at = o.Committed, look.At
 	if moved || !waiting {
 		b.clock = progress.Clock{}
 	}
 	if waiting {
 		b.clock.Observe(look.At, owned)
-	} else {
-		s.backlog = nil
 	}
 	stalled := b.clock.Stalled(o.Due, stallAfter)
 	if stalled == (b.stall != nil) && (!stalled || sameTransaction(b.stall.Transaction, o.Transaction)) {
@@ -85,7 +81,7 @@ func (s *lagState) update(look OffsetsLook, o Offset, owned bool, stallAfter tim
 	}
 	change := &LagChange{
 		Group: look.Group, Topic: o.Topic, Partition: o.Partition, Stalled: stalled,
-		Committed: o.Committed, End: o.End, Lag: lag,
+		Committed: o.Committed, End: o.End, Lag: o.lag(),
 	}
 	if stalled {
 		b.stall, b.since = change, look.At.Add(-b.clock.Waited(o.Due))
@@ -104,18 +100,17 @@ func sameTransaction(a, b *Transaction) bool {
 
 // expire forgets the partitions that polls no longer show, as after their topic or offset was
 // deleted, and ends their stalls.
-func expire(lags map[partitionKey]*lagState, now time.Time) []Event {
+func expire(lags map[partitionKey]*backlog, now time.Time) []Event {
 	var events []Event
-	for key, s := range lags {
-		if now.Sub(s.at) <= progress.Abandoned {
+	for key, b := range lags {
+		if now.Sub(b.at) <= progress.Abandoned {
 			continue
 		}
 		delete(lags, key)
-		if b := s.backlog; b != nil && b.stall != nil {
-			was := b.stall
-			events = append(events, Event{Kind: KindLag, At: now, After: s.at, Lag: &LagChange{
+		if was := b.stall; was != nil {
+			events = append(events, Event{Kind: KindLag, At: now, After: b.at, Lag: &LagChange{
 				Group: was.Group, Topic: was.Topic, Partition: was.Partition, Abandoned: true,
-				Committed: was.Committed, End: was.End, Lag: was.Lag, For: Millis(s.at.Sub(b.since)), Owner: was.Owner,
+				Committed: was.Committed, End: was.End, Lag: was.Lag, For: Millis(b.at.Sub(b.since)), Owner: was.Owner,
 			}})
 		}
 	}

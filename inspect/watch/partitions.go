@@ -9,14 +9,52 @@ import (
 
 // topicState is the known state of one topic.
 type topicState struct {
-	id         [16]byte
-	partitions []Partition // sorted by number
-	look       int         // the last poll that included it
+	// id is the topic ID in the first poll, and lastID in the latest. Either may be unknown.
+	id, lastID [16]byte
+	partitions []partitionState // sorted by number
+	look       int              // the last poll that included it
+}
+
+// partitionState is a [Partition] in less than half the memory.
+type partitionState struct {
+	number        int32
+	leader, epoch *int32
+	replicas, isr []int32
+	outOfSync     *outOfSync // nil if its fields are
+}
+
+// outOfSync has the fields that are nil in a healthy partition.
+type outOfSync struct{ elr, lastKnownELR, offline []int32 }
+
+func stateOf(p Partition) partitionState {
+	s := partitionState{number: p.Partition, leader: p.Leader, epoch: p.LeaderEpoch, replicas: p.Replicas, isr: p.ISR}
+	if p.ELR != nil || p.LastKnownELR != nil || p.Offline != nil {
+		s.outOfSync = &outOfSync{p.ELR, p.LastKnownELR, p.Offline}
+	}
+	return s
+}
+
+// partition reverses stateOf.
+func (s *partitionState) partition(topic string, id [16]byte) Partition {
+	p := Partition{Topic: topic, TopicID: id, Partition: s.number, Leader: s.leader, LeaderEpoch: s.epoch, Replicas: s.replicas, ISR: s.isr}
+	if o := s.outOfSync; o != nil {
+		p.ELR, p.LastKnownELR, p.Offline = o.elr, o.lastKnownELR, o.offline
+	}
+	return p
+}
+
+// add adds partitions that are not known yet.
+func (t *topicState) add(partitions []Partition) {
+	t.partitions = slices.Grow(t.partitions, len(partitions))
+	for _, p := range partitions {
+		t.partitions = append(t.partitions, stateOf(p))
+	}
+	slices.SortFunc(t.partitions, func(a, b partitionState) int { return cmp.Compare(a.number, b.number) })
 }
 
 // find returns a known partition, or nil.
-func (t *topicState) find(number int32) *Partition {
-	i, ok := slices.BinarySearchFunc(t.partitions, number, func(p Partition, n int32) int { return cmp.Compare(p.Partition, n) })
+func (t *topicState) find(number int32) *partitionState {
+	i, ok := slices.BinarySearchFunc(t.partitions, number, func(p partitionState, n int32) int { return cmp.Compare(p.number, n) })
 	if !ok {
 		return nil
 	}
@@ -116,35 +154,38 @@ func (d *Differ) topicEvents(seen []Partition, first bool, wereLive []int32, aft
 			from = &n
 			d.forgetTopic(name)
 		}
-		d.topics[name] = &topicState{id: seen[0].TopicID, partitions: slices.Clone(seen), look: d.partitionPolls}
+		d.topics[name] = &topicState{id: seen[0].TopicID, lastID: seen[0].TopicID, look: d.partitionPolls}
+		d.topics[name].add(seen)
 		if first || !d.watches(name) {
 			return nil
 		}
 		return []Event{topicEvent(name, from, len(seen), recreated, seen, after, at)}
 	}
-	state.look = d.partitionPolls
+	wasID := state.lastID
+	state.look, state.lastID = d.partitionPolls, seen[0].TopicID
 	var events []Event
 	var added []Partition
 	for _, now := range seen {
-		before := state.find(now.Partition)
-		switch {
-		case before == nil:
+		stored := state.find(now.Partition)
+		if stored == nil {
 			added = append(added, now)
 			continue
-		case isOlder(now, *before):
+		}
+		before := stored.partition(name, wasID)
+		switch {
+		case isOlder(now, before):
 			continue
-		case now.ELR == nil && isSame(now, *before):
+		case now.ELR == nil && isSame(now, before):
 			now.ELR, now.LastKnownELR = before.ELR, before.LastKnownELR
 		}
-		was := *before
-		*before = now
-		events = append(events, d.partitionEvents(was, now, wereLive, after, at)...)
+		*stored = stateOf(now)
+		events = append(events, d.partitionEvents(before, now, wereLive, after, at)...)
 	}
 	if len(added) == 0 {
 		return events
 	}
 	from := len(state.partitions)
-	state.partitions = sortedPartitions(append(state.partitions, added...))
+	state.add(added)
 	if !d.watches(name) {
 		return events
 	}
@@ -181,7 +222,7 @@ func (d *Differ) deleted(unanswered []string, after, at time.Time) []Event {
 
 func (d *Differ) forgetTopic(topic string) {
 	for _, p := range d.topics[topic].partitions {
-		delete(d.lost, partitionKey{topic, p.Partition})
+		delete(d.lost, partitionKey{topic, p.number})
 	}
 	delete(d.topics, topic)
 }

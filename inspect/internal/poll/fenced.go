@@ -2,7 +2,10 @@ package poll
 
 import (
 	"context"
+	"iter"
 	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/watch"
@@ -11,10 +14,10 @@ import (
 // dropFenced removes the fenced brokers that a migrating metadata source still lists. It follows
 // the rule of [rpc.Cluster.ListedButFenced], within the rate limit. A broker stays removed until
 // it rejoins an ISR, so that a dead host delays only one poll.
-func (a *metadataPoller) dropFenced(ctx context.Context, snapshot *watch.PartitionsLook) {
+func (a *metadataPoller) dropFenced(ctx context.Context, resp *kmsg.MetadataResponse, snapshot *watch.PartitionsLook) {
 	source := *a.node
-	outOfSync := rpc.OutOfSync(snapshot.Brokers, snapshot.Partitions, func(p watch.Partition) (*int32, []int32, []int32) {
-		return p.Leader, p.Replicas, p.ISR
+	outOfSync := rpc.OutOfSync(snapshot.Brokers, partitionsIn(resp), func(p kmsg.MetadataResponseTopicPartition) (bool, []int32, []int32) {
+		return p.Leader >= 0, p.Replicas, p.ISR
 	})
 	a.fenced = slices.DeleteFunc(outOfSync, func(node int32) bool {
 		switch {
@@ -34,6 +37,19 @@ func (a *metadataPoller) dropFenced(ctx context.Context, snapshot *watch.Partiti
 		return err == nil
 	})
 	snapshot.Brokers = slices.DeleteFunc(snapshot.Brokers, func(node int32) bool { return slices.Contains(a.fenced, node) })
+}
+
+// partitionsIn yields the partitions of the topics without an error.
+func partitionsIn(resp *kmsg.MetadataResponse) iter.Seq[kmsg.MetadataResponseTopicPartition] {
+	return func(yield func(kmsg.MetadataResponseTopicPartition) bool) {
+		for _, topic := range resp.Topics {
+			for _, p := range topic.Partitions {
+				if topic.ErrorCode == 0 && !yield(p) {
+					return
+				}
+			}
+		}
+	}
 }
 
 func (w *watcher) isMigrating(ctx context.Context, node int32) (bool, error) {

@@ -49,7 +49,7 @@ type watchedGroup struct {
 	topics []string
 	// assigned has the members' partitions when the group was last stable. It is replaced, never
 	// modified.
-	assigned map[rpc.PartitionID]bool
+	assigned rpc.PartitionSet
 }
 
 // watchCoordinators runs a coordinatorWatch for each live broker.
@@ -348,14 +348,15 @@ func topicsOfMembers(members []watch.Member) []string {
 }
 
 // Assigned returns the partitions that are assigned to any of the members.
-func Assigned(members []watch.Member) map[rpc.PartitionID]bool {
-	assigned := map[rpc.PartitionID]bool{}
+func Assigned(members []watch.Member) rpc.PartitionSet {
+	var assigned []rpc.PartitionID
 	for i := range members {
 		for _, of := range members[i].Assigned {
+			assigned = slices.Grow(assigned, len(of.Partitions))
 			for _, p := range of.Partitions {
-				assigned[rpc.PartitionID{Topic: of.Topic, Partition: p}] = true
+				assigned = append(assigned, rpc.PartitionID{Topic: of.Topic, Partition: p})
 			}
 		}
 	}
-	return assigned
+	return rpc.NewPartitionSet(assigned)
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -137,7 +136,7 @@ func (l *lagPoll) addCommitted(node int32, at time.Time, group string, commits r
 	}
 	topics, assigned := l.membersOf(group)
 	offsets := map[rpc.PartitionID]int64{}
-	for p := range assigned {
+	for _, p := range assigned {
 		offsets[p] = noCommit
 	}
 	for p, s := range l.stuck[group] {
@@ -182,19 +181,33 @@ func (l *lagPoll) forgetTopics(ctx context.Context) {
 	}
 }
 
+// highWatermarks has an offset for each of the partitions, negative if unknown.
+type highWatermarks struct {
+	partitions rpc.PartitionSet
+	offsets    []int64
+}
+
+func (h highWatermarks) of(p rpc.PartitionID) (end int64, known bool) {
+	i, wanted := h.partitions.Index(p)
+	if !wanted {
+		return -1, false
+	}
+	return h.offsets[i], h.offsets[i] >= 0
+}
+
 // readEnds reads the high watermarks.
-func (l *lagPoll) readEnds(ctx context.Context, known layout) map[rpc.PartitionID]int64 {
-	wanted := map[rpc.PartitionID]bool{}
+func (l *lagPoll) readEnds(ctx context.Context, known layout) highWatermarks {
+	var wanted []rpc.PartitionID
 	for _, offsets := range l.committed {
 		for p := range offsets {
 			if rpc.IsValidTopic(p.Topic) {
-				wanted[p] = true
+				wanted = append(wanted, p)
 			}
 		}
 	}
-	partitions := slices.SortedFunc(maps.Keys(wanted), rpc.ComparePartitions)
+	partitions := rpc.NewPartitionSet(wanted)
 	leaders := l.leadersOf(ctx, known, partitions)
-	ends := map[rpc.PartitionID]int64{}
+	ends := highWatermarks{partitions, slices.Repeat([]int64{-1}, len(partitions))}
 	rpc.EachNode(wire.SortedKeys(leaders), func(node int32) {
 		resp, at, err := sendLimited[*kmsg.ListOffsetsResponse](ctx, l.watcher, node, false, pollTimeout, rpc.EndsRequest(rpc.EndHigh, leaders[node]))
 		if err != nil {
@@ -205,9 +218,11 @@ func (l *lagPoll) readEnds(ctx context.Context, known layout) map[rpc.PartitionI
 			for _, p := range topic.Partitions {
 				switch err := kerr.ErrorForCode(p.ErrorCode); {
 				case err == nil && p.Offset >= 0:
-					l.found.Lock()
-					ends[rpc.PartitionID{Topic: topic.Topic, Partition: p.Partition}] = p.Offset
-					l.found.Unlock()
+					if i, wanted := partitions.Index(rpc.PartitionID{Topic: topic.Topic, Partition: p.Partition}); wanted {
+						l.found.Lock()
+						ends.offsets[i] = p.Offset
+						l.found.Unlock()
+					}
 				case err == nil, kerr.IsRetriable(err): // the next poll finds the new leader
 				default:
 					l.fail(node, at, err, fmt.Sprintf("read the log end offset of %s-%d", topic.Topic, p.Partition), fmt.Sprintf("DESCRIBE on the topic %q", topic.Topic))
@@ -219,12 +234,12 @@ func (l *lagPoll) readEnds(ctx context.Context, known layout) map[rpc.PartitionI
 }
 
 // report passes each group's offsets to the differ.
-func (l *lagPoll) report(ctx context.Context, at time.Time, ends map[rpc.PartitionID]int64) {
+func (l *lagPoll) report(ctx context.Context, at time.Time, ends highWatermarks) {
 	l.examine(ctx, l.trackStuck(at, ends))
 	for _, group := range wire.SortedKeys(l.committed) {
 		snapshot, records := watch.OffsetsLook{At: at, Group: group}, l.oldestOf(group)
 		for p := range l.committed[group] {
-			if end, ok := ends[p]; ok {
+			if end, ok := ends.of(p); ok {
 				snapshot.Offsets = append(snapshot.Offsets, l.offset(at, group, p, end))
 			}
 		}

@@ -69,6 +69,7 @@ type metadataPoller struct {
 	// node is known to list no such brokers.
 	fenced       []int32
 	notMigrating bool
+	healthy      healthyTopics
 }
 
 func (w *watcher) watchPartitions(ctx context.Context) {
@@ -174,8 +175,8 @@ func (a *metadataPoller) failOver(node int32) {
 
 // process passes a response to the differ and updates the layout that the other pollers use.
 func (a *metadataPoller) process(ctx context.Context, resp *kmsg.MetadataResponse, at time.Time) bool {
-	snapshot := partitionsLook(resp, at)
-	a.dropFenced(ctx, &snapshot)
+	snapshot := partitionsLook(resp, at, a.healthy.unchanged(resp))
+	a.dropFenced(ctx, resp, &snapshot)
 	known := layout{brokers: slices.Sorted(slices.Values(snapshot.Brokers))}
 	known.metadata = a.node
 	topics := resp.Topics
@@ -324,21 +325,25 @@ func offsetsLeaders(partitions []kmsg.MetadataResponseTopicPartition) []int32 {
 	return leaders
 }
 
-func partitionsLook(resp *kmsg.MetadataResponse, at time.Time) watch.PartitionsLook {
+// partitionsLook converts a response. It lists the unchanged topics as unanswered, so that the
+// differ keeps their state without a copy of their partitions.
+func partitionsLook(resp *kmsg.MetadataResponse, at time.Time, unchanged map[string]bool) watch.PartitionsLook {
 	snapshot := watch.PartitionsLook{At: at, Addresses: addressesOf(resp)}
 	for _, broker := range resp.Brokers {
 		snapshot.Brokers = append(snapshot.Brokers, broker.NodeID)
 	}
 	count := 0
 	for _, topic := range resp.Topics {
-		count += len(topic.Partitions)
+		if !unchanged[wire.OrEmpty(topic.Topic)] {
+			count += len(topic.Partitions)
+		}
 	}
 	snapshot.Partitions = make([]watch.Partition, 0, count)
 	for _, topic := range resp.Topics {
 		if topic.Topic == nil {
 			continue
 		}
-		if err := kerr.ErrorForCode(topic.ErrorCode); err != nil {
+		if err := kerr.ErrorForCode(topic.ErrorCode); err != nil || unchanged[*topic.Topic] {
 			if err != kerr.UnknownTopicOrPartition {
 				snapshot.Unanswered = append(snapshot.Unanswered, *topic.Topic)
 			}

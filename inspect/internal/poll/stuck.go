@@ -73,7 +73,7 @@ func (l *lagPoll) isOverdue(s *stuck, at time.Time) bool {
 }
 
 // trackStuck updates the stuck positions from a poll, and returns those to examine.
-func (l *lagPoll) trackStuck(at time.Time, ends map[rpc.PartitionID]int64) map[rpc.PartitionID][]*stuck {
+func (l *lagPoll) trackStuck(at time.Time, ends highWatermarks) map[rpc.PartitionID][]*stuck {
 	overdue := map[rpc.PartitionID][]*stuck{}
 	for group, offsets := range l.committed {
 		if l.stuck[group] == nil {
@@ -81,7 +81,7 @@ func (l *lagPoll) trackStuck(at time.Time, ends map[rpc.PartitionID]int64) map[r
 		}
 		_, assigned := l.membersOf(group)
 		for p, committed := range offsets {
-			end, known := ends[p]
+			end, known := ends.of(p)
 			if !known {
 				continue
 			}
@@ -99,13 +99,13 @@ func (l *lagPoll) trackStuck(at time.Time, ends map[rpc.PartitionID]int64) map[r
 			if s.oldest != nil && s.oldest.None && end != s.End {
 				s.oldest, s.Record, s.examinedEnd = nil, progress.Unread, 0
 			}
-			if s.End = end; !s.Uncommitted || assigned[p] {
+			if s.End = end; !s.Uncommitted || assigned.Has(p) {
 				s.seenAt = at
 			}
 			if s.since.IsZero() && s.From < end {
 				s.since = at
 			}
-			if assigned[p] && l.isOverdue(s, at) && s.needsExamining() {
+			if assigned.Has(p) && l.isOverdue(s, at) && s.needsExamining() {
 				overdue[p] = append(overdue[p], s)
 			}
 		}
@@ -221,7 +221,7 @@ func addAges(events []watch.Event, stuck map[rpc.PartitionID]stuck) []watch.Even
 
 // membersOf returns the topics and the assigned partitions of a group's members. The caller must
 // not modify them.
-func (l *lagPoll) membersOf(group string) (topics []string, assigned map[rpc.PartitionID]bool) {
+func (l *lagPoll) membersOf(group string) (topics []string, assigned rpc.PartitionSet) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if known := l.names[group]; known != nil {

@@ -21,6 +21,26 @@ type PartitionID struct {
 	Partition int32
 }
 
+// PartitionSet is a sorted list of distinct partitions. It takes less than half the memory of a map.
+type PartitionSet []PartitionID
+
+// NewPartitionSet sorts and deduplicates partitions in place.
+func NewPartitionSet(partitions []PartitionID) PartitionSet {
+	slices.SortFunc(partitions, ComparePartitions)
+	return slices.Compact(partitions)
+}
+
+// Index returns the position of p, and whether s has it.
+func (s PartitionSet) Index(p PartitionID) (int, bool) {
+	return slices.BinarySearchFunc(s, p, ComparePartitions)
+}
+
+// Has reports whether s has p.
+func (s PartitionSet) Has(p PartitionID) bool {
+	_, found := s.Index(p)
+	return found
+}
+
 // LogEnds are a partition's log start offset, last stable offset and high watermark. Unknown
 // offsets are negative.
 type LogEnds struct{ Start, Stable, End int64 }

@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"context"
+	"iter"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -19,15 +20,15 @@ func IsMigrating(ctx context.Context, node *kgo.Broker) (bool, error) {
 
 // OutOfSync returns the listed brokers that host a replica, but are in the ISR of no partition
 // that has a leader. Fencing leaves a broker in that state.
-func OutOfSync[P any](listed []int32, partitions []P, describe func(P) (leader *int32, replicas, isr []int32)) []int32 {
+func OutOfSync[P any](listed []int32, partitions iter.Seq[P], describe func(P) (hasLeader bool, replicas, isr []int32)) []int32 {
 	rest, hosts := slices.Clone(listed), map[int32]bool{}
-	for _, p := range partitions {
-		leader, replicas, isr := describe(p)
+	for p := range partitions {
+		hasLeader, replicas, isr := describe(p)
 		rest = slices.DeleteFunc(rest, func(node int32) bool {
 			if slices.Contains(replicas, node) {
 				hosts[node] = true
 			}
-			return leader != nil && slices.Contains(isr, node)
+			return hasLeader && slices.Contains(isr, node)
 		})
 	}
 	return slices.DeleteFunc(rest, func(node int32) bool { return !hosts[node] })

@@ -73,11 +73,22 @@ func Any[R kmsg.Response](ctx context.Context, cluster *Cluster, build func() km
 	return As[R](resp, withCause(err, cause))
 }
 
+// uncachedMetadata hides the type of a Metadata request from the client, which would otherwise keep
+// two copies of every partition in the response.
+type uncachedMetadata struct{ *kmsg.MetadataRequest }
+
+// maxCachedTopics is the most topics in a Metadata request that the client gets to see. The
+// responses that it sees also refresh its broker addresses.
+const maxCachedTopics = 10
+
 // sendRouted sends req through the client's routing. With a rate limit, it prefers the previously
 // used broker that has the earliest free slot.
 func (cluster *Cluster) sendRouted(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	node, known := cluster.Limiter.soonest()
 	if !known {
+		if metadata, ok := req.(*kmsg.MetadataRequest); ok && len(metadata.Topics) > maxCachedTopics {
+			req = uncachedMetadata{metadata}
+		}
 		return cluster.client.Request(ctx, req)
 	}
 	if !cluster.Limiter.Wait(ctx, node, false) {
