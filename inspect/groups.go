@@ -151,7 +151,7 @@ func (in *Inspector) DescribeGroups(ctx context.Context, details GroupDetails, g
 	if len(described.groups) > 0 {
 		answer.warn(in.cluster.InferPlacement(ctx, topic, groups...)...)
 	}
-	relateTransactGroups(described.groups, listing)
+	relateTransactGroups(described.groups, listing, named)
 	in.addDetails(ctx, details, named, described.groups, topic, &answer)
 	answer.Data = []Group{}
 	for _, name := range groups {

@@ -18,10 +18,11 @@ func neverJoined(group *Group) bool {
 	return group.State != nil && group.ProtocolType == nil && len(group.Members) == 0
 }
 
-// relateTransactGroups sets TransactOf, and TransactGroup if the second group is listed.
-func relateTransactGroups(groups map[string]*Group, listing rpc.Listing) {
+// relateTransactGroups sets TransactOf, and TransactGroup if the second group is listed. The listing may lack
+// other groups if these are named.
+func relateTransactGroups(groups map[string]*Group, listing rpc.Listing, named bool) {
 	for name, group := range groups {
-		if own, ok := strings.CutSuffix(name, memberbytes.TransactSuffix); ok && neverJoined(group) {
+		if own, ok := strings.CutSuffix(name, memberbytes.TransactSuffix); ok && neverJoined(group) && (named || groups[own] != nil) {
 			group.TransactOf = &own
 		}
 		second := name + memberbytes.TransactSuffix

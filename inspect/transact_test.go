@@ -42,6 +42,13 @@ func TestAGroupIsRelatedToTheGroupOfItsTransactions(t *testing.T) {
 		in := inspect.New(client)
 		all, _ := in.DescribeGroups(t.Context(), inspect.GroupDetails{})
 		described := all.Data
+		if err := kadm.NewClient(client).CommitAllOffsets(t.Context(), "flink.transact", offsets); err != nil {
+			t.Fatal(err)
+		}
+		all, _ = in.DescribeGroups(t.Context(), inspect.GroupDetails{})
+		if !slices.ContainsFunc(all.Data, func(g inspect.Group) bool { return g.Group == "flink.transact" && g.TransactOf == nil }) {
+			t.Error("got TransactOf for flink.transact, want none without the group flink")
+		}
 		for group := range want {
 			named, _ := in.DescribeGroups(t.Context(), inspect.GroupDetails{Lag: true}, group)
 			described = append(described, named.Data...)

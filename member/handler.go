@@ -93,6 +93,9 @@ func (handle recordHandler) each(ctx context.Context, records []*kgo.Record) err
 // nothing.
 func Progress(ctx context.Context, n int) {
 	if c := callstate.Of(ctx); c != nil {
+		if c.Transacted.Load() {
+			n = 0
+		}
 		c.Progress(n)
 	}
 }

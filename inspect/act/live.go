@@ -260,7 +260,7 @@ func (r *liveReset) move(ctx context.Context) error {
 		if err := r.replan(ctx, committed); err != nil {
 			return err
 		}
-		if problems := r.actor.checkTransacted(ctx, reset, committed); problems != nil {
+		if problems := r.actor.checkTransacted(ctx, reset, committed, false); problems != nil {
 			return problems[0]
 		}
 		before := SavedOffsets{ClusterID: r.answer.ClusterID, Group: reset.Group}

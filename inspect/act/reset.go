@@ -174,7 +174,7 @@ func (a *Actor) PlanReset(ctx context.Context, group string, position Position, 
 		}
 	}
 	answer.Warnings = slices.Concat(answer.Warnings, likelyMistake(answer.Data, position, time.Now()), clamped)
-	answer.Errors = append(answer.Errors, a.checkTransacted(ctx, answer.Data, committed)...)
+	answer.Errors = append(answer.Errors, a.checkTransacted(ctx, answer.Data, committed, blocked(answer.Errors) != nil)...)
 	if !named {
 		answer.Warnings = append(answer.Warnings, rewoundCopies(answer.Data)...)
 	}

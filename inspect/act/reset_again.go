@@ -155,7 +155,7 @@ func (a *Actor) planCommits(ctx context.Context, cluster *string, group string, 
 		row.measure()
 		answer.Data.Partitions = append(answer.Data.Partitions, row)
 	}
-	answer.Errors = append(answer.Errors, a.checkTransacted(ctx, answer.Data, committed)...)
+	answer.Errors = append(answer.Errors, a.checkTransacted(ctx, answer.Data, committed, blocked(answer.Errors) != nil)...)
 	return answer, nil
 }
 

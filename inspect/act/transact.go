@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -30,25 +31,32 @@ func usesRunPartitions(committed map[predict.TopicPartition]Commit) bool {
 	return false
 }
 
-// transacted returns the offsets in the second group of a group that has committed the given ones. Without
-// DESCRIBE on that group there seem to be none.
+// transacted returns the offsets in the second group of a group that has committed the given ones. It fails only
+// if those show that the group uses RunPartitions, so that another coordinator holds up no other group for long.
 func (a *Actor) transacted(ctx context.Context, group string, committed map[predict.TopicPartition]Commit) (kadm.OffsetResponses, error) {
-	if !usesRunPartitions(committed) {
-		return nil, nil
+	likely := usesRunPartitions(committed)
+	if !likely {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, 2*time.Second)
+		defer cancel()
 	}
 	stored, err := exchange.Await(ctx, func() (kadm.OffsetResponses, error) {
 		return kadm.NewClient(a.client).FetchOffsets(ctx, group+memberbytes.TransactSuffix)
 	})
-	if errors.Is(err, kerr.GroupIDNotFound) || errors.Is(err, kerr.GroupAuthorizationFailed) {
+	if err != nil && !likely || errors.Is(err, kerr.GroupIDNotFound) || errors.Is(err, kerr.GroupAuthorizationFailed) {
 		return nil, nil
 	}
 	return stored, err
 }
 
-// checkTransacted returns a problem if the members would skip the records that a reset rewinds to.
-func (a *Actor) checkTransacted(ctx context.Context, reset *Reset, committed map[predict.TopicPartition]Commit) []inspect.Problem {
+// checkTransacted returns a problem if the members would skip the records that a reset moves to. The offsets
+// of a running group always trail those of its transactions, so only its rewinds count.
+func (a *Actor) checkTransacted(ctx context.Context, reset *Reset, committed map[predict.TopicPartition]Commit, running bool) []inspect.Problem {
 	rewound := slices.DeleteFunc(slices.Clone(reset.Partitions), func(row PartitionReset) bool {
-		return row.From == nil || row.To != nil && row.To.Offset >= row.From.Offset
+		if row.To == nil || row.From == nil {
+			return row.To == nil && row.From == nil
+		}
+		return row.To.Offset == row.From.Offset || row.To.Offset >= row.End || running && row.To.Offset > row.From.Offset
 	})
 	if len(rewound) == 0 {
 		return nil
@@ -97,5 +105,5 @@ func (a *Actor) transactedRemain(ctx context.Context, group string, committed ma
 
 // stopTransacting is the warning for a change to a second group.
 func stopTransacting(second inspect.Group) string {
-	return fmt.Sprintf("the group %q holds the offsets of the transactions of the group %q: stop that group's members gracefully first, or they may repeat output", second.Group, *second.TransactOf)
+	return fmt.Sprintf("the group %q holds the offsets of the transactions of the group %q: its members resume from the higher of the two groups' offsets; stop them gracefully first, or they may repeat output", second.Group, *second.TransactOf)
 }

@@ -48,6 +48,12 @@ func TestARewindThatTransactionsWouldSkipIsRefused(t *testing.T) {
 			t.Errorf("got the warnings %v for a deletion, want TRANSACTED", removal.Warnings)
 		}
 
+		commitWithMetadata(t, client, "orders", 0, 1, "") // after a crash, and a reset by another tool
+		commitWithMetadata(t, client, "orders", 1, 3, "")
+		if problems := errorsOf(a.PlanReset(ctx, "workers", act.ToOffset(3), orders)); !slices.Equal(codesOf(problems), []inspect.Code{act.CodeTransacted}) {
+			t.Errorf("got %v for a reset to between the two offsets, want TRANSACTED", problems)
+		}
+
 		if _, err := a.DeleteOffsets(ctx, "workers.transact", orders); err != nil {
 			t.Fatal(err)
 		}

@@ -1,6 +1,6 @@
 // Package transact copies records from Kafka to Kafka exactly once. Under
-// read_committed, the output of each input record appears once, and in the order
-// of its input partition, whichever members or brokers fail.
+// read_committed, the output of each input record appears once, whichever members
+// or brokers fail. Each output partition keeps the order of each input partition.
 //
 // Each input partition has its own producer and transactions. A slow partition
 // therefore holds up no other, and a graceful rebalance aborts no transaction.
@@ -21,8 +21,8 @@
 // so an outage never causes a record to be skipped or dead-lettered.
 //
 // An error of the [Transform] affects only its record, as with [member.Each]. If
-// the brokers reject an output record as too large or invalid, that is a
-// [member.Permanent] error of its batch.
+// the brokers reject its output as too large or invalid, that is a
+// [member.Permanent] error of the record.
 //
 // Dead letters are written outside the transaction, at least once. After a crash,
 // a dead-lettered record may be transformed again, and may then succeed.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -20,7 +21,6 @@ const (
 	collectRatio = 10
 	// maxCollectBytes bounds the memory of a transform that multiplies its input.
 	maxCollectBytes = 16 << 20
-	recordOverhead  = 200
 )
 
 var errNotCommitted = errors.New("the transaction failed")
@@ -34,6 +34,7 @@ type handler struct {
 	producer *producer     // nil after a failure
 	stored   position      // in the second group; current as long as the producer is not fenced
 	took     time.Duration // the last transaction
+	suspects int64         // each record before this offset gets its own transaction, to find one with rejected output
 }
 
 // A position is the offset after a record, and that record's leader epoch. Each is -1 if unknown.
@@ -46,15 +47,15 @@ func (p position) covers(r *kgo.Record) bool {
 }
 
 // Start fences the previous owner. The open function must not, because it runs during a warm-up. The member
-// starts at its own group's offset, and Handle skips the records up to the stored one.
+// starts at its own group's offset if that is valid, and Handle skips the records that the stored one covers.
 func (h *handler) Start(ctx context.Context, _ member.FencingToken) (int64, error) {
-	err := h.connect(ctx)
-	if denied, ok := errors.AsType[*aclError](err); ok && !h.started.Load() {
-		h.stop(denied)
-	} else if err == nil {
-		h.started.Store(true)
+	if err := h.connect(ctx); err != nil {
+		return 0, h.stopIfDenied(err)
 	}
-	return member.Committed, err
+	if ctx.Value(callstate.GuessedKey{}) == true && h.stored.Offset >= 0 {
+		return h.stored.Offset, nil
+	}
+	return member.Committed, nil
 }
 
 // connect replaces the producer. That ends any open transaction, so the stored position is final.
@@ -99,6 +100,8 @@ type batch struct {
 
 // Handle transforms records before it begins a transaction, so that a slow or failing transform keeps none open.
 func (h *handler) Handle(ctx context.Context, records []*kgo.Record) error {
+	call := callstate.Of(ctx)
+	call.Transacted.Store(true)
 	if h.producer == nil {
 		if err := h.connect(ctx); err != nil {
 			return callstate.Blameless(err)
@@ -106,19 +109,27 @@ func (h *handler) Handle(ctx context.Context, records []*kgo.Record) error {
 	}
 	b, finished := batch{began: time.Now()}, 0
 	var failed error
-	err := member.Each(func(recordCtx context.Context, r *kgo.Record) error {
+	err := member.Each(func(recordCtx context.Context, r *kgo.Record) (err error) {
+		defer func() {
+			if value := recover(); value != nil {
+				err = call.Panicked("the transform", value)
+			}
+		}()
+		suspect := r.Offset < h.suspects
 		if err := h.add(recordCtx, &b, r); err != nil {
 			return fmt.Errorf("%w", err) // no commit error wraps this one, unlike context.Canceled
 		}
-		if finished++; b.bytes < maxCollectBytes && time.Since(b.began) < max(minCollect, collectRatio*h.took) {
+		if finished++; !suspect && b.bytes < maxCollectBytes && time.Since(b.began) < max(minCollect, collectRatio*h.took) {
 			return nil
 		}
-		if failed = h.commit(ctx, b); failed != nil {
-			return errNotCommitted
+		err = h.commit(ctx, b)
+		switch b = (batch{began: time.Now()}); {
+		case err == nil:
+			call.Progress(finished)
+		case !errors.Is(err, member.ErrPermanent):
+			failed, err = err, errNotCommitted
 		}
-		member.Progress(ctx, finished)
-		b = batch{began: time.Now()}
-		return nil
+		return err
 	})(ctx, records)
 	if failed == nil {
 		failed = h.commit(ctx, b)
@@ -136,24 +147,23 @@ func (h *handler) add(ctx context.Context, b *batch, r *kgo.Record) error {
 	if err != nil {
 		return err
 	}
-	copies := make([]kgo.Record, len(output)) // kgo changes the records that it produces
-	for i, o := range output {
-		if o == nil || o.Topic == "" && h.defaultTopic == "" {
-			return errors.New("the transform returned a record that is nil or has no topic: set its Topic, or kgo.DefaultProduceTopic")
-		}
-		copies[i] = *o
+	if slices.ContainsFunc(output, func(o *kgo.Record) bool { return o == nil || o.Topic == "" && h.defaultTopic == "" }) {
+		return errors.New("the transform returned a record that is nil or has no topic: set its Topic, or kgo.DefaultProduceTopic")
 	}
-	for i := range copies {
-		o := &copies[i]
-		o.Topic = cmp.Or(o.Topic, h.defaultTopic)
+	for _, original := range output {
+		o := *original // kgo and its hooks change the records that it produces
+		if o.Headers = slices.Clone(o.Headers); o.Topic == "" || h.redirects {
+			o.Topic = h.defaultTopic
+		}
 		o.Context = member.Untracked(context.WithoutCancel(cmp.Or(o.Context, ctx))) // for hooks; see producer.bounded
-		b.output, b.bytes = append(b.output, o), b.bytes+len(o.Key)+len(o.Value)+recordOverhead
+		b.output, b.bytes = append(b.output, &o), b.bytes+sizeOf(&o)
 	}
 	b.next = next
 	return nil
 }
 
-// commit writes b in a transaction. Without output it needs none, and the member's own commit suffices.
+// commit writes b in a transaction. Without output it needs none, and the member's own commit suffices. Its
+// error is permanent only if b is the output of one suspect.
 func (h *handler) commit(ctx context.Context, b batch) error {
 	if len(b.output) == 0 {
 		return nil
@@ -162,12 +172,16 @@ func (h *handler) commit(ctx context.Context, b batch) error {
 	err := h.producer.commit(ctx, b.output, b.next)
 	if err == nil {
 		h.stored, h.took = b.next, time.Since(began)
+		h.committed.Store(true)
 		return nil
 	}
 	// Abort now, because an open transaction blocks the readers of the output. Handle repeats a failed attempt.
 	_ = h.connect(ctx)
-	if errors.Is(err, member.ErrPermanent) {
-		return err
+	if errors.Is(err, errRejected) {
+		if b.next.Offset <= h.suspects {
+			return member.Permanent(err)
+		}
+		h.suspects = b.next.Offset
 	}
-	return callstate.Blameless(err)
+	return callstate.Blameless(h.stopIfDenied(err))
 }

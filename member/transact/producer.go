@@ -1,6 +1,7 @@
 package transact
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,19 +13,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/internal/sideclient"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // A producer writes the transactions of one input partition. It must be closed after any error.
 type producer struct {
+	run       *run
 	client    *kgo.Client
 	close     func()
-	id, group string
+	id        string
 	partition member.Partition
 	topicID   [16]byte
-	timeout   time.Duration
 }
 
 func newProducer(r *run, partition member.Partition, topicID [16]byte) (*producer, error) {
@@ -33,13 +36,13 @@ func newProducer(r *run, partition member.Partition, topicID [16]byte) (*produce
 	if err != nil {
 		return nil, err
 	}
-	return &producer{client: client, close: sync.OnceFunc(client.Close), id: id, group: r.group, partition: partition, topicID: topicID, timeout: r.timeout}, nil
+	return &producer{run: r, client: client, close: sync.OnceFunc(client.Close), id: id, partition: partition, topicID: topicID}, nil
 }
 
 // bounded calls f, and closes the producer if ctx is canceled or the transaction timeout passes first. kgo
 // would wait for a write that it has sent.
 func (p *producer) bounded(ctx context.Context, doing string, f func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, p.timeout)
+	ctx, cancel := context.WithTimeout(ctx, p.run.timeout)
 	defer cancel()
 	keep := context.AfterFunc(ctx, p.close)
 	err := f(ctx)
@@ -50,9 +53,9 @@ func (p *producer) bounded(ctx context.Context, doing string, f func(context.Con
 	case err == nil:
 		return nil
 	case errors.Is(err, kerr.TransactionalIDAuthorizationFailed):
-		err = &aclError{err, fmt.Sprintf("WRITE on the transactional IDs with the prefix %q", p.group+"/")}
+		err = &aclError{err, fmt.Sprintf("WRITE on the transactional IDs with the prefix %q", p.run.group+"/")}
 	case errors.Is(err, kerr.GroupAuthorizationFailed):
-		err = &aclError{err, fmt.Sprintf("READ on the group %q", p.group)}
+		err = &aclError{err, fmt.Sprintf("READ on the group %q", p.run.group)}
 	}
 	return fmt.Errorf("the producer %q cannot %s: %w", p.id, doing, err)
 }
@@ -90,7 +93,7 @@ func (p *producer) fence(ctx context.Context) (stored position, err error) {
 func (p *producer) fetchPosition(ctx context.Context) (position, error) {
 	none := position{Epoch: -1, Offset: -1}
 	req := kmsg.NewPtrOffsetFetchRequest()
-	req.Group, req.RequireStable = p.group, true
+	req.Group, req.RequireStable = p.run.group, true
 	req.Topics = []kmsg.OffsetFetchRequestTopic{{Topic: p.partition.Topic, Partitions: []int32{p.partition.Number}}}
 	resp, err := req.RequestWith(ctx, p.client)
 	switch {
@@ -113,11 +116,8 @@ func (p *producer) fetchPosition(ctx context.Context) (position, error) {
 var errIncomplete = errors.New("the coordinator's response does not contain the partition")
 
 func (p *producer) at(offset int64) memberbytes.TopicOffset {
-	return memberbytes.TopicOffset{TopicID: p.topicID, Offset: offset}
+	return memberbytes.TopicOffset{Cluster: kgox.ClusterID(p.run.client), TopicID: p.topicID, Offset: offset}
 }
-
-// rejections are the errors of output that the brokers will never accept.
-var rejections = []error{kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidRecord, kerr.InvalidTimestamp}
 
 // commit writes output and next in one transaction. After an error, the transaction may be open or committed.
 func (p *producer) commit(ctx context.Context, output []*kgo.Record, next position) error {
@@ -125,26 +125,60 @@ func (p *producer) commit(ctx context.Context, output []*kgo.Record, next positi
 		if err := p.client.BeginTransaction(); err != nil {
 			return err
 		}
-		var failed error
-		for _, result := range p.client.ProduceSync(ctx, output...) {
-			if result.Err == nil {
-				continue
+		for len(output) > 0 {
+			n, err := p.write(ctx, output)
+			if err != nil {
+				return err
 			}
-			if slices.ContainsFunc(rejections, func(rejection error) bool { return errors.Is(result.Err, rejection) }) {
-				return member.Permanent(fmt.Errorf("the topic %q rejects an output record: %w", result.Record.Topic, result.Err))
-			}
-			if failed == nil {
-				failed = fmt.Errorf("cannot write to the topic %q: %w", result.Record.Topic, result.Err)
-			}
-		}
-		if failed != nil {
-			return failed
+			output = output[n:]
 		}
 		if err := p.addPosition(ctx, next); err != nil {
 			return err
 		}
 		return p.client.EndTransaction(ctx, kgo.TryCommit)
 	})
+}
+
+var (
+	errRejected = errors.New("the brokers reject the output")
+	// rejections are the errors of output that the brokers will never accept.
+	rejections = []error{kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidRecord, kerr.InvalidTimestamp, kerr.InvalidTopicException}
+)
+
+// sizeOf returns about the memory of a record, which is more than its size in a batch.
+func sizeOf(r *kgo.Record) int {
+	size := 200 + len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		size += 40 + len(h.Key) + len(h.Value)
+	}
+	return size
+}
+
+// write writes some leading records, and returns how many.
+func (p *producer) write(ctx context.Context, output []*kgo.Record) (n int, failed error) {
+	var bytes int64
+	for limit := p.run.writeBytes.Load(); n < len(output); n++ {
+		size := int64(sizeOf(output[n]))
+		if n > 0 && bytes+size > limit {
+			break
+		}
+		bytes += size
+	}
+	for _, result := range p.client.ProduceSync(ctx, output[:n]...) {
+		if result.Err == nil {
+			continue
+		}
+		err := fmt.Errorf("cannot write to the topic %q: %w", result.Record.Topic, result.Err)
+		switch {
+		case sideclient.IsTooLarge(err) && n > 1: // the limit applies to kgo's whole batch
+			p.run.writeBytes.Store(bytes / 2)
+			return 0, err
+		case slices.ContainsFunc(rejections, func(rejection error) bool { return errors.Is(err, rejection) }):
+			return 0, fmt.Errorf("%w: %w", errRejected, err)
+		}
+		failed = cmp.Or(failed, err)
+	}
+	return n, failed
 }
 
 // addPosition adds a commit to the open transaction. kgo does that only for a group that it has joined.
@@ -154,7 +188,7 @@ func (p *producer) addPosition(ctx context.Context, next position) error {
 		return err
 	}
 	err = retry(ctx, func() error {
-		req := kmsg.AddOffsetsToTxnRequest{TransactionalID: p.id, ProducerID: id, ProducerEpoch: epoch, Group: p.group}
+		req := kmsg.AddOffsetsToTxnRequest{TransactionalID: p.id, ProducerID: id, ProducerEpoch: epoch, Group: p.run.group}
 		resp, err := req.RequestWith(ctx, p.client)
 		if err != nil {
 			return err
@@ -166,7 +200,7 @@ func (p *producer) addPosition(ctx context.Context, next position) error {
 	}
 	return retry(ctx, func() error {
 		req := kmsg.NewPtrTxnOffsetCommitRequest()
-		req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Group = p.id, id, epoch, p.group
+		req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Group = p.id, id, epoch, p.run.group
 		req.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: p.partition.Topic, TopicID: p.topicID, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{
 			{Partition: p.partition.Number, Offset: next.Offset, LeaderEpoch: next.Epoch, Metadata: new(p.at(next.Offset).Note())},
 		}}}

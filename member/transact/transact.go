@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -21,7 +22,8 @@ import (
 // It runs on the partition's goroutine, concurrently for different partitions, and
 // gets a copy of the record, as a [member.Handler] does. It may be called more than
 // once for a record, so only its output is exactly once, not its side effects. It
-// must not change the bytes of records that it has returned.
+// must not change the bytes of records that it has returned. A panic counts as an error.
+// In a Transform, [member.Progress] only restarts the stall timer.
 type Transform func(ctx context.Context, record *kgo.Record) ([]*kgo.Record, error)
 
 // Run transforms the member's records, and writes the output in transactions. It
@@ -30,15 +32,16 @@ type Transform func(ctx context.Context, record *kgo.Record) ([]*kgo.Record, err
 //
 // The member's Config.Client must include
 // kgo.FetchIsolationLevel(kgo.ReadCommitted()). ByKey, RetryDelays and ReplayTopic
-// cannot be used. Run also returns an error if the first partition cannot start
-// for lack of an ACL. It needs WRITE on the transactional IDs with the prefix
+// cannot be used. Run also returns an error if an ACL is missing before its first
+// transaction has succeeded. It needs WRITE on the transactional IDs with the prefix
 // GROUP.transact/, and READ on the group GROUP.transact.
 //
-// The producers take the brokers, security settings, produce hooks and producer
-// options from Config.Client, but always use acks=all and flush at once.
+// The producers take the brokers, security settings, produce hooks, partitioner,
+// compression, batch size and timeouts from Config.Client. They always use acks=all,
+// and flush at once.
 //
-// [member.Member.Seek] cannot repeat output: records that are already part of a
-// committed transaction are skipped.
+// [member.Member.Seek] cannot repeat output: all records before the last committed
+// transaction's offset are skipped.
 func Run(ctx context.Context, m *member.Member, transform Transform) error {
 	r := newRun(m.Client(), transform)
 	if err := r.check(); err != nil {
@@ -61,19 +64,32 @@ type run struct {
 	transform    Transform
 	group        string // the second group
 	defaultTopic string
+	redirects    bool          // kgo.DefaultProduceTopicAlways
 	timeout      time.Duration // of a transaction
 
-	started atomic.Bool // a partition has started, so a denied request is not a mistake in the setup
-	stop    context.CancelCauseFunc
+	committed  atomic.Bool  // a transaction has succeeded
+	writeBytes atomic.Int64 // the most that a producer writes at once; lowered if a topic rejects kgo's batches
+	stop       context.CancelCauseFunc
+}
+
+// stopIfDenied ends the run if err shows that an ACL has been missing from the start. It returns err.
+func (r *run) stopIfDenied(err error) error {
+	if denied, ok := errors.AsType[*aclError](err); ok && !r.committed.Load() {
+		r.stop(denied)
+	}
+	return err
 }
 
 func newRun(client *kgo.Client, transform Transform) *run {
-	return &run{
+	r := &run{
 		client: client, transform: transform,
 		group:        kgox.SettingsOf(client).Group + memberbytes.TransactSuffix,
 		defaultTopic: kgox.Value[string](client, kgo.DefaultProduceTopic),
 		timeout:      kgox.Value[time.Duration](client, kgo.TransactionTimeout),
+		redirects:    kgox.Value[bool](client, kgo.DefaultProduceTopicAlways),
 	}
+	r.writeBytes.Store(math.MaxInt64)
+	return r
 }
 
 // check returns all mistakes that RunPartitions would not find.

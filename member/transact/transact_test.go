@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
-	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 	"github.com/groupkit/groupkit/member/transact"
@@ -128,6 +128,10 @@ func TestRebalancesAbortNothing(t *testing.T) {
 				w := new(written)
 				cfg := config(kgo.WithHooks(w))
 				change(&cfg)
+				p.Fake().ControlKey(int16(kmsg.EndTxn), func(kmsg.Request) (kmsg.Response, error, bool) {
+					p.Fake().SleepControl(func() { time.Sleep(100 * time.Millisecond) }) // so that revocations meet open transactions
+					return nil, nil, false
+				})
 				p.send(60)
 				a := p.start(cfg, slowly(300*time.Millisecond))
 				time.Sleep(4 * time.Second)
@@ -183,6 +187,9 @@ func TestFailedTransactionsAreRepeated(t *testing.T) {
 			t.Run(fmt.Sprintf("%s/applied=%t", key.Name(), applied), func(t *testing.T) {
 				test(t, 1, func(t *testing.T, p *pipeline) {
 					cfg := config(kgo.TransactionTimeout(3 * time.Second))
+					if key == kmsg.AddOffsetsToTxn || key == kmsg.EndTxn && !applied { // the protocol before KIP-890
+						cfg.Client = append(cfg.Client, kgo.MaxVersions(kversion.V3_9_0()))
+					}
 					cfg.Attempts, cfg.OnFailure = 1, func(context.Context, member.Failure) member.Decision { return member.Skip }
 					p.send(5)
 					p.Fake().ControlKey(int16(key), func(kmsg.Request) (kmsg.Response, error, bool) {
@@ -194,7 +201,10 @@ func TestFailedTransactionsAreRepeated(t *testing.T) {
 						go p.Refuse()
 						return nil, nil, true
 					})
-					m := p.start(cfg, forward)
+					m := p.start(cfg, func(ctx context.Context, r *kgo.Record) ([]*kgo.Record, error) {
+						member.Progress(ctx, 1) // must not count a record as handled
+						return forward(ctx, r)
+					})
 					m.WaitCommitted()
 					p.send(5)
 					m.WaitCommitted()
@@ -238,26 +248,116 @@ func TestAFencedProducerSkipsWhatItsRivalCommitted(t *testing.T) {
 }
 
 func TestStartResumesFromTheHigherOffset(t *testing.T) {
-	ofDeletedTopic := memberbytes.TopicOffset{TopicID: [16]byte{1}, Offset: 3}.Note()
 	for name, c := range map[string]struct {
-		own, second int64
-		metadata    string
-		without     []int
+		own, second, logStart int64
+		without               []int
 	}{
-		"after a crash":           {1, 3, "", []int{0, 1, 2}},
-		"after at-least-once":     {3, 1, "", []int{0, 1, 2}},
-		"after a recreated topic": {0, 3, ofDeletedTopic, nil},
+		"after a crash":               {1, 3, 0, []int{0, 1, 2}},
+		"after at-least-once":         {3, 1, 0, []int{0, 1, 2}},
+		"its own offset is missing":   {-1, 3, 0, []int{0, 1, 2}},
+		"its own offset has expired":  {1, 3, 3, []int{0, 1, 2}},
+		"the second offset is absent": {2, -1, 0, []int{0, 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			test(t, 1, func(t *testing.T, p *pipeline) {
 				p.send(5)
-				p.commit("g", c.own, "")
-				p.commit("g.transact", c.second, c.metadata)
-				p.start(config(), forward).WaitCommitted()
+				for group, offset := range map[string]int64{"g": c.own, "g.transact": c.second} {
+					if offset >= 0 {
+						p.commit(group, offset, "")
+					}
+				}
+				if _, err := p.admin().DeleteRecords(t.Context(), kadm.Offsets{"in": {0: {Topic: "in", At: c.logStart}}}); err != nil {
+					t.Fatal(err)
+				}
+				p.start(config(kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd())), forward)
+				time.Sleep(time.Minute)
 				p.expect(c.without...)
 			})
 		})
 	}
+}
+
+func TestTheOffsetOfADeletedTopicSkipsNothing(t *testing.T) {
+	test(t, 1, func(t *testing.T, p *pipeline) {
+		p.send(3)
+		m := p.start(config(), forward)
+		m.WaitCommitted()
+		admin := p.admin()
+		stored, fetchErr := admin.FetchOffsets(t.Context(), "g.transact")
+		stopErr := m.Stop()
+		_, deleteErr := admin.DeleteTopics(t.Context(), "in", "out")
+		if err := errors.Join(fetchErr, stopErr, deleteErr); err != nil {
+			t.Fatal(err)
+		}
+		p.CreateTopic("in", 1)
+		p.CreateTopic("out", 1)
+		p.commit("g.transact", 3, stored["in"][0].Metadata) // as if it had outlived the topic
+		p.sent = 0
+		p.send(5)
+		p.start(config(), forward).WaitCommitted()
+		p.expect()
+	})
+}
+
+// A zombie's transaction commits while its successor is fencing it.
+func TestThePositionIsReadAfterFencing(t *testing.T) {
+	test(t, 1, func(t *testing.T, p *pipeline) {
+		p.send(3)
+		fencing, committed := make(chan struct{}), make(chan struct{})
+		p.Fake().ControlKey(int16(kmsg.InitProducerID), func(kmsg.Request) (kmsg.Response, error, bool) {
+			p.Fake().DropControl()
+			close(fencing)
+			p.Fake().SleepControl(func() { <-committed })
+			return nil, nil, false
+		})
+		m := p.start(config(), forward)
+		<-fencing
+		p.commit("g.transact", 2, "")
+		close(committed)
+		m.WaitCommitted()
+		p.expect(0, 1)
+	})
+}
+
+func TestARollingSwitchLosesNothing(t *testing.T) {
+	test(t, 2, func(t *testing.T, p *pipeline) {
+		atLeastOnce := func() *membertest.Member {
+			return p.StartFunc(config(), func(ctx context.Context, m *member.Member) error {
+				return m.RunUntil(ctx, member.Each(func(ctx context.Context, r *kgo.Record) error {
+					return m.Client().ProduceSync(ctx, &kgo.Record{Topic: "out", Key: r.Key, Value: r.Value}).FirstErr()
+				}))
+			})
+		}
+		exactlyOnce := func() *membertest.Member { return p.start(config(), forward) }
+		old := atLeastOnce()
+		for _, start := range []func() *membertest.Member{exactlyOnce, atLeastOnce, exactlyOnce} {
+			next := start()
+			for range 10 {
+				p.send(1)
+				time.Sleep(time.Second)
+			}
+			if err := old.Stop(); err != nil {
+				t.Fatal(err)
+			}
+			old = next
+		}
+		old.WaitCommitted()
+		p.expect()
+	})
+}
+
+func TestATopicsSizeLimitDoesNotRejectSmallRecords(t *testing.T) {
+	test(t, 1, func(t *testing.T, p *pipeline) {
+		if _, err := p.admin().AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "max.message.bytes", Value: new("5000")}}, "out"); err != nil {
+			t.Fatal(err)
+		}
+		p.send(20)
+		p.start(config(kgo.ProducerBatchCompression(kgo.NoCompression())), func(ctx context.Context, r *kgo.Record) ([]*kgo.Record, error) {
+			r.Headers = []kgo.RecordHeader{{Key: "padding", Value: make([]byte, 1000)}}
+			return forward(ctx, r)
+		}).WaitCommitted()
+		p.expect()
+	})
 }
 
 func TestSeekRepeatsNoOutput(t *testing.T) {
@@ -277,11 +377,11 @@ func TestSeekRepeatsNoOutput(t *testing.T) {
 func TestABadRecordAffectsNoOther(t *testing.T) {
 	test(t, 1, func(t *testing.T, p *pipeline) {
 		p.CreateTopic("dead", 1)
-		cfg := config(kgo.DefaultProduceTopic("out"))
+		cfg := config(kgo.DefaultProduceTopic("out"), kgo.DefaultProduceTopicAlways())
 		var failed []int
-		cfg.DeadLetterTopic, cfg.OnFailure = "dead", func(ctx context.Context, f member.Failure) member.Decision {
+		cfg.DeadLetterTopic, cfg.OnFailure = "dead", func(_ context.Context, f member.Failure) member.Decision {
 			failed = append(failed, len(f.Records))
-			return member.DeadLetterPermanent(ctx, f)
+			return member.DeadLetter
 		}
 		p.send(9)
 		p.start(cfg, func(_ context.Context, r *kgo.Record) ([]*kgo.Record, error) {
@@ -290,14 +390,20 @@ func TestABadRecordAffectsNoOther(t *testing.T) {
 				return nil, member.Permanent(errors.New("malformed"))
 			case 4:
 				return []*kgo.Record{{Key: r.Key, Value: r.Value}, {Value: make([]byte, 2<<20)}}, nil
-			case 6, 8:
+			case 6:
+				panic("a bug")
+			case 8:
 				return nil, nil
 			}
-			return []*kgo.Record{{Key: r.Key, Value: r.Value}}, nil
+			return []*kgo.Record{r}, nil
 		}).WaitCommitted()
 		p.expect(2, 4, 6, 8)
-		if dead := p.Records("dead"); len(dead) != 2 || string(dead[0].Value)+string(dead[1].Value) != "24" || failed[0] != 1 {
-			t.Errorf("got %d dead letters after failures of %v records, want records 2 and 4, and a first failure of one record", len(dead), failed)
+		var dead string
+		for _, r := range p.Records("dead") {
+			dead += string(r.Value)
+		}
+		if dead != "246" || !slices.Equal(failed, []int{1, 1, 1}) {
+			t.Errorf("got the dead letters %q after failures of %v records, want 246 after failures of one record", dead, failed)
 		}
 	})
 }
@@ -348,4 +454,20 @@ func TestMisuseIsReportedAtTheStart(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Only a commit needs READ on the second group.
+func TestAMissingGroupACLEndsTheRun(t *testing.T) {
+	test(t, 1, func(t *testing.T, p *pipeline) {
+		p.Fake().ControlKey(int16(kmsg.AddOffsetsToTxn), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			resp := req.ResponseKind().(*kmsg.AddOffsetsToTxnResponse)
+			resp.ErrorCode = kerr.GroupAuthorizationFailed.Code
+			return resp, nil, true
+		})
+		p.send(1)
+		want := `needs the ACL READ on the group "g.transact"`
+		if err := p.start(config(), forward).Wait(); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %q", err, want)
+		}
+	})
 }

@@ -23,6 +23,7 @@ type offsetTracker struct {
 	unresolved   *startQuery // set while a partition without a commit has no start offset
 	unknownTopic bool        // see commit.Offsets
 	deleted      bool
+	guessed      bool // see callstate.GuessedKey
 
 	metadata string             // of the commit that kgo fetched
 	passed   memberbytes.Passed // the latest offsets that held no record for the handler

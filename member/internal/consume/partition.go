@@ -37,6 +37,7 @@ type partition struct {
 	over chan struct{} // closed when the phase is no longer open
 
 	called, each atomic.Bool // whether the handler was called, and used Each
+	transacted   atomic.Bool // see callstate.Call.Transacted
 
 	mu    sync.Mutex
 	phase phase

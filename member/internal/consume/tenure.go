@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/member/internal/blocked"
+	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/commit"
 	"github.com/groupkit/groupkit/member/internal/lease"
 	"github.com/groupkit/groupkit/member/internal/safecall"
@@ -191,7 +192,7 @@ func (r *Run) startTenure(p *partition, o *opening, t *tenure) error {
 	var offset int64
 	err = o.run(t.ctx, t.cancel, func(ctx context.Context) error {
 		return safecall.Run("Start", r.cfg.Panicked, func() (err error) {
-			offset, err = t.handler.Start(context.WithValue(ctx, topicIDKey{}, p.Offsets().TopicID), member, token)
+			offset, err = t.handler.Start(p.startContext(ctx), member, token)
 			return err
 		})
 	})
@@ -210,6 +211,13 @@ func (r *Run) startTenure(p *partition, o *opening, t *tenure) error {
 	defer p.mu.Unlock()
 	t.started = true
 	return nil
+}
+
+// startContext adds the values that Start may read.
+func (p *partition) startContext(ctx context.Context) context.Context {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return context.WithValue(context.WithValue(ctx, topicIDKey{}, p.offsets.topicID), callstate.GuessedKey{}, p.offsets.guessed)
 }
 
 // rewindToCommitted drops the progress of a handler that could not save its state. It returns false if the
