@@ -183,18 +183,18 @@ func TestASlowTransformsOutputDoesNotWaitForItsBatch(t *testing.T) {
 // Each fault outlasts Config.Attempts, and OnFailure would skip the records.
 func TestFailedTransactionsAreRepeated(t *testing.T) {
 	for _, key := range []kmsg.Key{kmsg.Produce, kmsg.AddOffsetsToTxn, kmsg.TxnOffsetCommit, kmsg.EndTxn} {
-		for _, applied := range []bool{false, true} {
-			t.Run(fmt.Sprintf("%s/applied=%t", key.Name(), applied), func(t *testing.T) {
+		for _, c := range []struct{ applied, beforeKIP890 bool }{{false, false}, {true, false}, {false, true}, {true, true}} {
+			t.Run(fmt.Sprintf("%s/%+v", key.Name(), c), func(t *testing.T) {
 				test(t, 1, func(t *testing.T, p *pipeline) {
 					cfg := config(kgo.TransactionTimeout(3 * time.Second))
-					if key == kmsg.AddOffsetsToTxn || key == kmsg.EndTxn && !applied { // the protocol before KIP-890
+					if c.beforeKIP890 {
 						cfg.Client = append(cfg.Client, kgo.MaxVersions(kversion.V3_9_0()))
 					}
 					cfg.Attempts, cfg.OnFailure = 1, func(context.Context, member.Failure) member.Decision { return member.Skip }
 					p.send(5)
 					p.Fake().ControlKey(int16(key), func(kmsg.Request) (kmsg.Response, error, bool) {
 						p.Fake().DropControl()
-						if time.AfterFunc(10*time.Second, p.Recover); applied {
+						if time.AfterFunc(10*time.Second, p.Recover); c.applied {
 							p.Hang()
 							return nil, nil, false
 						}
@@ -270,7 +270,10 @@ func TestStartResumesFromTheHigherOffset(t *testing.T) {
 					t.Fatal(err)
 				}
 				p.start(config(kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd())), forward)
-				time.Sleep(time.Minute)
+				time.Sleep(time.Minute) // WaitCommitted could return on the commit of the reset offset
+				if got := p.Committed("g", "in")[0]; got != 5 {
+					t.Errorf("got the committed offset %d, want 5", got)
+				}
 				p.expect(c.without...)
 			})
 		})
@@ -339,9 +342,10 @@ func TestARollingSwitchLosesNothing(t *testing.T) {
 			if err := old.Stop(); err != nil {
 				t.Fatal(err)
 			}
+			p.send(1)
+			next.WaitCommitted() // it has resumed every partition
 			old = next
 		}
-		old.WaitCommitted()
 		p.expect()
 	})
 }
@@ -355,6 +359,16 @@ func TestATopicsSizeLimitDoesNotRejectSmallRecords(t *testing.T) {
 		p.start(config(kgo.ProducerBatchCompression(kgo.NoCompression())), func(ctx context.Context, r *kgo.Record) ([]*kgo.Record, error) {
 			r.Headers = []kgo.RecordHeader{{Key: "padding", Value: make([]byte, 1000)}}
 			return forward(ctx, r)
+		}).WaitCommitted()
+		p.expect()
+	})
+}
+
+func TestOutputWithoutATopicGoesToTheDefaultTopic(t *testing.T) {
+	test(t, 1, func(t *testing.T, p *pipeline) {
+		p.send(2)
+		p.start(config(kgo.DefaultProduceTopic("out")), func(_ context.Context, r *kgo.Record) ([]*kgo.Record, error) {
+			return []*kgo.Record{{Key: r.Key, Value: r.Value}}, nil
 		}).WaitCommitted()
 		p.expect()
 	})
@@ -379,8 +393,9 @@ func TestABadRecordAffectsNoOther(t *testing.T) {
 		p.CreateTopic("dead", 1)
 		cfg := config(kgo.DefaultProduceTopic("out"), kgo.DefaultProduceTopicAlways())
 		var failed []int
+		var permanent []bool
 		cfg.DeadLetterTopic, cfg.OnFailure = "dead", func(_ context.Context, f member.Failure) member.Decision {
-			failed = append(failed, len(f.Records))
+			failed, permanent = append(failed, len(f.Records)), append(permanent, errors.Is(f.Err, member.ErrPermanent))
 			return member.DeadLetter
 		}
 		p.send(9)
@@ -398,6 +413,9 @@ func TestABadRecordAffectsNoOther(t *testing.T) {
 			return []*kgo.Record{r}, nil
 		}).WaitCommitted()
 		p.expect(2, 4, 6, 8)
+		if want := []bool{true, true, false}; !slices.Equal(permanent, want) {
+			t.Errorf("got the permanent failures %v, want %v", permanent, want)
+		}
 		var dead string
 		for _, r := range p.Records("dead") {
 			dead += string(r.Value)
