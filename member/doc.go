@@ -20,7 +20,7 @@
 //
 //   - Balancing by load: [Config.AutoBalance] assigns partitions by measured
 //     load, so that hot partitions or a slow machine do not leave one member
-//     behind. [Member.Load] reports the measurements, for example to an autoscaler.
+//     behind. [Member.Scale] tells an autoscaler how many members the group needs.
 //   - Warm handover: with [Config.WarmUp], a member loads a partition's state
 //     before the partition moves to it.
 //   - Graceful deploys: with [Config.HandOver], a member that shuts down keeps

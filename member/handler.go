@@ -94,7 +94,7 @@ func (handle recordHandler) each(ctx context.Context, records []*kgo.Record) err
 func Progress(ctx context.Context, n int) {
 	if c := callstate.Of(ctx); c != nil {
 		if c.Transacted.Load() {
-			n = 0
+			n = 0 // a record is handled only once its transaction has committed
 		}
 		c.Progress(n)
 	}

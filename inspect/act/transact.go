@@ -33,6 +33,7 @@ func usesRunPartitions(committed map[predict.TopicPartition]Commit) bool {
 
 // transacted returns the offsets in the second group of a group that has committed the given ones. It fails only
 // if those show that the group uses RunPartitions, so that another coordinator holds up no other group for long.
+// Without DESCRIBE on the second group there seem to be no offsets.
 func (a *Actor) transacted(ctx context.Context, group string, committed map[predict.TopicPartition]Commit) (kadm.OffsetResponses, error) {
 	likely := usesRunPartitions(committed)
 	if !likely {
@@ -52,13 +53,13 @@ func (a *Actor) transacted(ctx context.Context, group string, committed map[pred
 // checkTransacted returns a problem if the members would skip the records that a reset moves to. The offsets
 // of a running group always trail those of its transactions, so only its rewinds count.
 func (a *Actor) checkTransacted(ctx context.Context, reset *Reset, committed map[predict.TopicPartition]Commit, running bool) []inspect.Problem {
-	rewound := slices.DeleteFunc(slices.Clone(reset.Partitions), func(row PartitionReset) bool {
+	moved := slices.DeleteFunc(slices.Clone(reset.Partitions), func(row PartitionReset) bool {
 		if row.To == nil || row.From == nil {
 			return row.To == nil && row.From == nil
 		}
 		return row.To.Offset == row.From.Offset || row.To.Offset >= row.End || running && row.To.Offset > row.From.Offset
 	})
-	if len(rewound) == 0 {
+	if len(moved) == 0 {
 		return nil
 	}
 	second := reset.Group + memberbytes.TransactSuffix
@@ -67,7 +68,7 @@ func (a *Actor) checkTransacted(ctx context.Context, reset *Reset, committed map
 		return []inspect.Problem{fetchFailed(err, second, fmt.Sprintf("check whether the group %q has offsets of transactions in the group %q", reset.Group, second))}
 	}
 	blocking := map[string][]int32{}
-	for _, row := range rewound {
+	for _, row := range moved {
 		if at, ok := stored.Lookup(row.Topic, row.Partition); ok && at.At > 0 && (row.To == nil || at.At > row.To.Offset) {
 			blocking[row.Topic] = append(blocking[row.Topic], row.Partition)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/member"
+	"github.com/groupkit/groupkit/member/internal/buffer"
 	"github.com/groupkit/groupkit/member/internal/callstate"
 )
 
@@ -93,7 +94,7 @@ func (h *handler) Close(context.Context, error) error {
 // A batch is the output that is not committed yet.
 type batch struct {
 	output []*kgo.Record
-	bytes  int
+	bytes  int64
 	began  time.Time
 	next   position // after the last transformed record
 }
@@ -123,7 +124,8 @@ func (h *handler) Handle(ctx context.Context, records []*kgo.Record) error {
 			return nil
 		}
 		err = h.commit(ctx, b)
-		switch b = (batch{began: time.Now()}); {
+		b = batch{began: time.Now()}
+		switch {
 		case err == nil:
 			call.Progress(finished)
 		case !errors.Is(err, member.ErrPermanent):
@@ -152,11 +154,12 @@ func (h *handler) add(ctx context.Context, b *batch, r *kgo.Record) error {
 	}
 	for _, original := range output {
 		o := *original // kgo and its hooks change the records that it produces
-		if o.Headers = slices.Clone(o.Headers); o.Topic == "" || h.redirects {
+		o.Headers = slices.Clone(o.Headers)
+		if o.Topic == "" || h.redirects {
 			o.Topic = h.defaultTopic
 		}
 		o.Context = member.Untracked(context.WithoutCancel(cmp.Or(o.Context, ctx))) // for hooks; see producer.bounded
-		b.output, b.bytes = append(b.output, &o), b.bytes+sizeOf(&o)
+		b.output, b.bytes = append(b.output, &o), b.bytes+buffer.SizeOf(&o)
 	}
 	b.next = next
 	return nil

@@ -17,6 +17,7 @@ import (
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/sideclient"
 	"github.com/groupkit/groupkit/member"
+	"github.com/groupkit/groupkit/member/internal/buffer"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
@@ -145,20 +146,11 @@ var (
 	rejections = []error{kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidRecord, kerr.InvalidTimestamp, kerr.InvalidTopicException}
 )
 
-// sizeOf returns about the memory of a record, which is more than its size in a batch.
-func sizeOf(r *kgo.Record) int {
-	size := 200 + len(r.Key) + len(r.Value)
-	for _, h := range r.Headers {
-		size += 40 + len(h.Key) + len(h.Value)
-	}
-	return size
-}
-
 // write writes some leading records, and returns how many.
 func (p *producer) write(ctx context.Context, output []*kgo.Record) (n int, failed error) {
 	var bytes int64
 	for limit := p.run.writeBytes.Load(); n < len(output); n++ {
-		size := int64(sizeOf(output[n]))
+		size := buffer.SizeOf(output[n])
 		if n > 0 && bytes+size > limit {
 			break
 		}
