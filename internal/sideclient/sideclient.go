@@ -15,7 +15,7 @@ import (
 // it indefinitely, or report it as written before it is replicated.
 var inherited = []string{
 	"RecordPartitioner", "RackAwarePartitioning",
-	"ProducerBatchCompression", "WithCompressor", "ProducerBatchMaxBytesFn",
+	"WithCompressor", "ProducerBatchMaxBytesFn",
 	"DisableIdempotentWrite", "AllowIdempotentProduceCancellation", "ProducerOnDataLossDetected",
 	"ProduceRequestTimeout", "RecordRetries", "RecordDeliveryTimeout",
 }
@@ -42,6 +42,8 @@ func options(client *kgo.Client) []kgo.Opt {
 			return name == "WithHooks" || name == "SASL"
 		}
 	})
+	// kgo writes to this slice whenever it creates a client.
+	opts = append(opts, kgo.ProducerBatchCompression(slices.Clone(kgox.Value[[]kgo.CompressionCodec](client, kgo.ProducerBatchCompression))...))
 	mechanisms, _ := client.OptValue(kgo.SASL).([]sasl.Mechanism)
 	for _, mechanism := range mechanisms {
 		opts = append(opts, kgo.SASL(borrowed{mechanism}))
