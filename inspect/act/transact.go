@@ -41,8 +41,14 @@ func (a *Actor) transacted(ctx context.Context, group string, committed map[pred
 		ctx, cancel = context.WithTimeout(ctx, 2*time.Second)
 		defer cancel()
 	}
+	second := group + memberbytes.TransactSuffix
+	if len(committed) == 0 { // on a new cluster, looking up a coordinator would create __consumer_offsets
+		if described, _ := a.in.DescribeGroups(ctx, inspect.GroupDetails{}, second); len(described.Data) == 0 {
+			return nil, nil
+		}
+	}
 	stored, err := exchange.Await(ctx, func() (kadm.OffsetResponses, error) {
-		return kadm.NewClient(a.client).FetchOffsets(ctx, group+memberbytes.TransactSuffix)
+		return kadm.NewClient(a.client).FetchOffsets(ctx, second)
 	})
 	if err != nil && !likely || errors.Is(err, kerr.GroupIDNotFound) || errors.Is(err, kerr.GroupAuthorizationFailed) {
 		return nil, nil

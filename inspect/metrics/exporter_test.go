@@ -278,6 +278,7 @@ func TestTheProgressOfReplaysAndTransactionsHasNoSeries(t *testing.T) {
 		const progress, other = "orders.replay-0123456789ab", "payments.replay-0123456789ab" // other is a real consumer of orders
 		commit(t, fake, progress, 2)
 		commit(t, fake, other, 2)
+		commit(t, fake, "billing", 2)
 		commit(t, fake, "billing.transact", 2)
 		exporter := start(t, fake.NewClient(t), metrics.Options{})
 		await(t, exporter, `groupkit_group_lag{group="`+other+`"}`, 3)
