@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
@@ -68,4 +69,28 @@ func TestKgoFetchesAfterAPollAndReportsWhatSetOffsetsCancels(t *testing.T) {
 		}
 		hangs.Store(false)
 	})
+}
+
+// Relied on by consume.Consumer.wake.
+func TestKgoRestartsAParkedFetchAtTheSameOffset(t *testing.T) {
+	for _, epoch := range []int32{-1, 0} {
+		contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
+			produce(t, cluster, 1)
+			var log fetchLog
+			at := kgo.EpochOffset{Epoch: epoch, Offset: 1}
+			client := groupClient(t, cluster, kgo.WithHooks(&log), kgo.FetchMaxWait(time.Minute),
+				kgo.AdjustFetchOffsetsFn(func(context.Context, offsets) (offsets, error) {
+					return offsets{"t": {0: kgo.NewOffset().At(at.Offset).WithEpoch(at.Epoch)}}, nil
+				}))
+			time.Sleep(20 * time.Second)
+			log.calls.want(t, "fetch")
+			kgox.RestartFetches(client, kgox.TP("t", 0), at)
+			time.Sleep(time.Second)
+			if got := log.calls.take(); len(got) < 2 || got[0] != "fetch canceled" || got[len(got)-1] != "fetch" {
+				t.Errorf("epoch %d: got calls %q, want a canceled fetch and then a new one", epoch, got)
+			}
+			produce(t, cluster, 1)
+			wantFirstOffset(t, client, 1)
+		})
+	}
 }

@@ -81,3 +81,11 @@ func (o OffsetParts) Resolve(log Log, timed int64) (offset int64, known bool) {
 	}
 	return 0, false // kgo.Offset.AtCommitted
 }
+
+// RestartFetches makes kgo cancel its fetches and send new ones. It needs a partition that kgo is about to fetch
+// from at, and that has delivered no record. No poll may be in flight.
+func RestartFetches(client *kgo.Client, tp TopicPartition, at kgo.EpochOffset) {
+	for _, epoch := range []int32{-2, at.Epoch} { // kgo ignores an unchanged offset
+		client.SetOffsets(map[string]map[int32]kgo.EpochOffset{tp.Topic: {tp.Partition: {Epoch: epoch, Offset: at.Offset}}})
+	}
+}

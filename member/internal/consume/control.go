@@ -119,11 +119,11 @@ func (co *Consumer) Seek(topic string, number int32, offset int64) error {
 func (co *Consumer) seek(p *partition, offset int64) (moved bool) {
 	co.polls.between(func() {
 		if moved = p.moveTo(offset); moved {
+			co.resumeFetching(p) // first, or kgo's next fetch may lack the partition
 			co.client.SetOffsets(map[string]map[int32]kgo.EpochOffset{p.id.Topic: {p.id.Partition: {Epoch: -1, Offset: offset}}})
 		}
 	})
 	if moved {
-		co.resumeFetching(p)
 		co.cfg.Commits.Notify()
 	}
 	return moved

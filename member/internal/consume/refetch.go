@@ -28,8 +28,8 @@ func (r *Run) refetchTrimmed() {
 		if !turns.await(r.halted) {
 			return
 		}
-		var trimmed []*partition
 		co.polls.between(func() {
+			var trimmed []*partition
 			parts := co.list()
 			if renew {
 				for _, p := range parts {
@@ -49,11 +49,11 @@ func (r *Run) refetchTrimmed() {
 				}
 			}
 			if len(offsets) > 0 {
+				co.resumeFetching(trimmed...) // first, or kgo's next fetch may lack them
 				turns.restart()
 				co.client.SetOffsets(offsets)
 			}
 		})
-		co.resumeFetching(trimmed...)
 		select {
 		case <-time.After(refetchInterval):
 		case <-r.halted:

@@ -1,0 +1,67 @@
+package consume
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Broker 0 leads the new partition.
+func TestAFetchIsCanceledOnlyIfReconnectingIsFaster(t *testing.T) {
+	const ms, maxWait, none = time.Millisecond, 500 * time.Millisecond, -1
+	type broker struct{ connect, inFlight time.Duration }
+	for name, c := range map[string]struct {
+		brokers []broker
+		want    bool
+	}{
+		"a parked fetch":                 {[]broker{{5 * ms, 100 * ms}, {5 * ms, 400 * ms}}, true},
+		"no fetch":                       {[]broker{{5 * ms, none}, {5 * ms, 100 * ms}}, false},
+		"a fetch with the new partition": {[]broker{{5 * ms, ms}}, false},
+		"a fetch that is about to end":   {[]broker{{5 * ms, 490 * ms}}, false},
+		"a slow handshake":               {[]broker{{150 * ms, 100 * ms}}, false},
+		"another slow handshake":         {[]broker{{5 * ms, 100 * ms}, {150 * ms, 100 * ms}}, false},
+		"another slow fetch":             {[]broker{{5 * ms, 100 * ms}, {5 * ms, 600 * ms}}, false},
+		"a slow broker without a fetch":  {[]broker{{5 * ms, 100 * ms}, {150 * ms, none}}, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var f parkedFetches
+			for id, b := range c.brokers {
+				node := kgo.BrokerMetadata{NodeID: int32(id)}
+				f.OnBrokerConnect(node, b.connect, nil, nil)
+				time.AfterFunc(time.Second-max(b.inFlight, ms), func() {
+					if f.OnBrokerWrite(node, int16(kmsg.Fetch), 0, 0, 0, nil); b.inFlight == none {
+						f.OnBrokerE2E(node, int16(kmsg.Fetch), kgo.BrokerE2E{})
+					}
+				})
+			}
+			time.Sleep(time.Second)
+			if got := f.worthCanceling(0, maxWait); got != c.want {
+				t.Errorf("%s: got %t, want %t", name, got, c.want)
+			}
+		})
+	}
+}
+
+// Otherwise the wake-up would move kgo back over records, or away from a seek.
+func TestOnlyAPartitionAtItsStartIsWoken(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*partition)
+		want   bool
+	}{
+		"new":            {func(*partition) {}, true},
+		"polled":         {func(p *partition) { p.polled = 1 }, false},
+		"moved and back": {func(p *partition) { p.seeks.count++ }, false},
+		"another offset": {func(p *partition) { p.fetch.expect(6) }, false},
+		"paused":         {func(p *partition) { p.fetch.setPaused(true) }, false},
+		"released":       {func(p *partition) { p.phase = released }, false},
+	} {
+		p := &partition{phase: open, fetch: newFetchState(nil)}
+		p.fetch.expect(5)
+		if c.change(p); p.awaitsFirstRecord(5) != c.want {
+			t.Errorf("%s: got %t, want %t", name, !c.want, c.want)
+		}
+	}
+}
