@@ -105,10 +105,15 @@ func TestMembersHandTheirPartitionsOver(t *testing.T) {
 					if len(m.Handled()) == 0 {
 						t.Errorf("member %d handled no records before its restart, want some", i)
 					}
+					peer := members[(i+1)%len(members)].Client()
+					_, before := peer.GroupMetadata()
 					if err := m.Stop(); err != nil {
 						t.Error(err)
 					}
 					check("stopped", i)
+					if _, after := peer.GroupMetadata(); after != before+2 {
+						t.Errorf("member %d stopped: got %d rebalances, want 2", i, after-before)
+					}
 					members[i] = start(i)
 					check("restarted", i)
 				}

@@ -245,10 +245,10 @@ func (m *Member) assigned(added map[string][]int32) {
 
 func (m *Member) revoked(partitions map[string][]int32) {
 	emptied, uncommitted := m.consumer.Revoke(partitions)
-	if emptied && m.handover != nil {
-		m.handover.Emptied()
+	drained := emptied && m.handover != nil && m.handover.Emptied()
+	if m.released(uncommitted); drained {
+		m.session.HoldRejoin()
 	}
-	m.released(uncommitted)
 }
 
 // released keeps the error of partitions that are released during a shutdown, for Close.

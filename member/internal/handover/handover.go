@@ -122,9 +122,10 @@ func (h *Handover) Assigned(traits []byte, assigned []assign.TopicPartitions, mo
 	}
 }
 
-// Emptied must be called when the member has revoked its last partition.
-func (h *Handover) Emptied() {
-	if h.draining.Load() {
+// Emptied must be called when the member has revoked its last partition. It reports whether that ends a Drain.
+func (h *Handover) Emptied() (drained bool) {
+	if drained = h.draining.Load(); drained {
 		xsync.Signal(h.done)
 	}
+	return drained
 }

@@ -66,6 +66,14 @@ func (s *Session) Leave(timeout time.Duration, releaseInstance bool, revoke func
 	return err == nil && now == id && !xsync.Closed(done) && s.Rejoining()
 }
 
+// HoldRejoin is called in kgo's revocation callback, and waits briefly for an imminent Leave. If kgo rejoined
+// first, the leave would cause another rebalance. The wait is short because the revoked partitions need either.
+func (s *Session) HoldRejoin() {
+	if !xsync.Sleep(s.ctx, 20*time.Millisecond) {
+		time.Sleep(2 * time.Millisecond) // kgo cancels its session on another goroutine, and does not report it
+	}
+}
+
 // Leaving reports whether Leave was called.
 func (s *Session) Leaving() bool { return s.ctx.Err() != nil }
 
