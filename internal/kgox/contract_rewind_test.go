@@ -71,7 +71,7 @@ func TestKgoFetchesAfterAPollAndReportsWhatSetOffsetsCancels(t *testing.T) {
 	})
 }
 
-// Relied on by consume.Consumer.wake.
+// Relied on by consume.Run.wakeAssigned.
 func TestKgoRestartsAParkedFetchAtTheSameOffset(t *testing.T) {
 	for _, epoch := range []int32{-1, 0} {
 		contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
@@ -84,7 +84,7 @@ func TestKgoRestartsAParkedFetchAtTheSameOffset(t *testing.T) {
 				}))
 			time.Sleep(20 * time.Second)
 			log.calls.want(t, "fetch")
-			kgox.RestartFetches(client, kgox.TP("t", 0), at)
+			kgox.RestartFetches(client, map[kgox.TopicPartition]kgo.EpochOffset{kgox.TP("t", 0): at})
 			time.Sleep(time.Second)
 			if got := log.calls.take(); len(got) < 2 || got[0] != "fetch canceled" || got[len(got)-1] != "fetch" {
 				t.Errorf("epoch %d: got calls %q, want a canceled fetch and then a new one", epoch, got)

@@ -82,10 +82,21 @@ func (o OffsetParts) Resolve(log Log, timed int64) (offset int64, known bool) {
 	return 0, false // kgo.Offset.AtCommitted
 }
 
-// RestartFetches makes kgo cancel its fetches and send new ones. It needs a partition that kgo is about to fetch
-// from at, and that has delivered no record. No poll may be in flight.
-func RestartFetches(client *kgo.Client, tp TopicPartition, at kgo.EpochOffset) {
-	for _, epoch := range []int32{-2, at.Epoch} { // kgo ignores an unchanged offset
-		client.SetOffsets(map[string]map[int32]kgo.EpochOffset{tp.Topic: {tp.Partition: {Epoch: epoch, Offset: at.Offset}}})
+// RestartFetches makes kgo cancel its fetches and send new ones, unless starts is empty. The partitions must not
+// have delivered a record since they started at these offsets, and kgo no longer checks them for truncation. No
+// poll may be in flight.
+func RestartFetches(client *kgo.Client, starts map[TopicPartition]kgo.EpochOffset) {
+	offsets := make(map[string]map[int32]kgo.EpochOffset)
+	for tp, start := range starts {
+		if offsets[tp.Topic] == nil {
+			offsets[tp.Topic] = make(map[int32]kgo.EpochOffset)
+		}
+		// kgo ignores an unchanged offset, and treats all negative epochs as unknown.
+		offsets[tp.Topic][tp.Partition] = kgo.EpochOffset{Epoch: -2, Offset: start.Offset}
 	}
+	client.SetOffsets(offsets)
+	for tp, start := range starts {
+		offsets[tp.Topic][tp.Partition] = start
+	}
+	client.SetOffsets(offsets)
 }

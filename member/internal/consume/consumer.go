@@ -29,9 +29,9 @@ type Consumer struct {
 	polls       pollGate
 	fetchErrors blocked.FetchErrors
 	limits      blocked.Limits
-	refetch     chan struct{}                       // capacity 1: a trimmed partition has room again
-	renew       chan struct{}                       // capacity 1: the fetch sessions have outdated limits
-	arrivals    chan map[*partition]kgo.EpochOffset // capacity 1; see Run.wakeArrivals
+	refetch     chan struct{}   // capacity 1: a trimmed partition has room again
+	renew       chan struct{}   // capacity 1: the fetch sessions have outdated limits
+	assignments chan assignment // capacity 1; see Run.wakeAssigned
 
 	mu            sync.Mutex
 	partitions    map[topicPartition]*partition
@@ -59,7 +59,7 @@ func New(cfg Config) *Consumer {
 	return &Consumer{
 		cfg: cfg, client: cfg.Client, buffer: buffer.New(cfg.BufferBytes),
 		limits:  blocked.Limits{StallTimeout: cfg.StallTimeout, FetchWait: kgox.Value[time.Duration](cfg.Client, kgo.FetchMaxWait)},
-		refetch: make(chan struct{}, 1), renew: make(chan struct{}, 1), arrivals: make(chan map[*partition]kgo.EpochOffset, 1),
+		refetch: make(chan struct{}, 1), renew: make(chan struct{}, 1), assignments: make(chan assignment, 1),
 		partitions: make(map[topicPartition]*partition), lingering: make(map[topicPartition]*worker),
 		reviving: make(map[string]bool), revived: make(map[string]time.Time), prepared: make(map[topicPartition]*opening),
 		live: make(map[topicPartition]*opening), refusedStarts: make(map[topicPartition]time.Time),

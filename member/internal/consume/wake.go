@@ -17,11 +17,12 @@ import (
 // wakeDelay lets kgo start the new partitions, and a busy broker respond by itself.
 const wakeDelay = 10 * time.Millisecond
 
-// parkedFetches is the kgo hook that follows the fetches in flight.
+// parkedFetches is the kgo hook that follows the fetches in flight. Its maps are by broker.
 type parkedFetches struct {
-	mu      sync.Mutex
-	sent    map[int32]time.Time     // by broker
-	connect map[int32]time.Duration // the last dial and handshake
+	mu        sync.Mutex
+	sent      map[int32]time.Time
+	validated map[int32]time.Time     // kgo's last truncation check, which precedes a partition's first fetch
+	connect   map[int32]time.Duration // the last dial and handshake
 }
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.
@@ -29,7 +30,7 @@ func (f *parkedFetches) OnBrokerConnect(broker kgo.BrokerMetadata, took time.Dur
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.connect == nil {
-		f.sent, f.connect = make(map[int32]time.Time), make(map[int32]time.Duration)
+		f.sent, f.validated, f.connect = make(map[int32]time.Time), make(map[int32]time.Time), make(map[int32]time.Duration)
 	}
 	if err == nil {
 		f.connect[broker.NodeID] = took
@@ -47,20 +48,25 @@ func (f *parkedFetches) OnBrokerWrite(broker kgo.BrokerMetadata, key int16, _ in
 
 // OnBrokerE2E implements kgo.HookBrokerE2E.
 func (f *parkedFetches) OnBrokerE2E(broker kgo.BrokerMetadata, key int16, _ kgo.BrokerE2E) {
-	if key == int16(kmsg.Fetch) {
+	switch kmsg.Key(key) {
+	case kmsg.Fetch:
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		delete(f.sent, broker.NodeID)
+	case kmsg.OffsetForLeaderEpoch:
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.validated[broker.NodeID] = time.Now()
 	}
 }
 
-// worthCanceling reports whether the leader may hold its fetch for much longer than reconnecting takes. kgo
-// cancels the fetches of all brokers, so none may be slow.
-func (f *parkedFetches) worthCanceling(leader int32, maxWait time.Duration) bool {
+// worthCanceling reports whether the leader's fetch may lack a partition that was assigned at the given time, and
+// may be held for much longer than reconnecting takes. kgo cancels all fetches, so none in flight may be slow.
+func (f *parkedFetches) worthCanceling(leader int32, assigned time.Time, maxWait time.Duration) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	sent, inFlight := f.sent[leader]
-	if !inFlight || time.Since(sent) < wakeDelay/2 { // a recent fetch has the new partitions
+	if !inFlight || sent.After(assigned) && sent.After(f.validated[leader]) {
 		return false
 	}
 	left := maxWait - time.Since(sent)
@@ -72,15 +78,25 @@ func (f *parkedFetches) worthCanceling(leader int32, maxWait time.Duration) bool
 	return true
 }
 
-// wakeArrivals has kgo fetch newly assigned partitions at once.
-func (r *Run) wakeArrivals() {
+// An assignment is the new partitions of a rebalance whose start is known to be in the log.
+type assignment struct {
+	at     time.Time
+	starts map[*partition]kgo.EpochOffset
+}
+
+// wakeAssigned has kgo fetch newly assigned partitions at once.
+func (r *Run) wakeAssigned() {
+	co := r.consumer
 	for {
 		select {
-		case arrived := <-r.consumer.arrivals:
+		case a := <-co.assignments:
 			select {
 			case <-time.After(wakeDelay):
-				r.consumer.wake(arrived)
 			case <-r.halted:
+				return
+			}
+			if co.heldUp(a) != nil { // only then is a poll interrupted
+				co.polls.between(func() { kgox.RestartFetches(co.client, co.heldUp(a)) })
 			}
 		case <-r.halted:
 			return
@@ -88,27 +104,20 @@ func (r *Run) wakeArrivals() {
 	}
 }
 
-// wake cancels kgo's fetches if one holds up a partition, which starts at the given offset.
-func (co *Consumer) wake(arrived map[*partition]kgo.EpochOffset) {
-	for p, at := range arrived {
-		worthwhile := func() bool {
-			leader, epoch, _ := co.client.PartitionLeader(p.id.Topic, p.id.Partition)
-			// With an older epoch, kgo has to check for truncation first.
-			return (at.Epoch < 0 || at.Epoch == epoch) && p.awaitsFirstRecord(at.Offset) &&
-				co.cfg.Hooks.parked.worthCanceling(leader, co.limits.FetchWait)
-		}
-		woke := false
-		if worthwhile() {
-			co.polls.between(func() {
-				if woke = worthwhile(); woke {
-					kgox.RestartFetches(co.client, p.id, at)
-				}
-			})
-		}
-		if woke {
-			return
+// heldUp returns the partitions that kgo can fetch at once, or nil if none of them waits for a parked fetch.
+func (co *Consumer) heldUp(a assignment) map[topicPartition]kgo.EpochOffset {
+	ready, waits := make(map[topicPartition]kgo.EpochOffset), false
+	for p, start := range a.starts {
+		// With an older epoch, kgo has to check for truncation first.
+		if leader, epoch, _ := co.client.PartitionLeader(p.id.Topic, p.id.Partition); (start.Epoch < 0 || start.Epoch == epoch) && p.awaitsFirstRecord(start.Offset) {
+			ready[p.id] = start
+			waits = waits || co.cfg.Hooks.parked.worthCanceling(leader, a.at, co.limits.FetchWait)
 		}
 	}
+	if !waits {
+		return nil
+	}
+	return ready
 }
 
 // awaitsFirstRecord reports whether kgo is still at the offset where the partition started.

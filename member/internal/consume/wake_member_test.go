@@ -39,10 +39,12 @@ func TestNoRecordWaitsForAParkedFetch(t *testing.T) {
 		start time.Duration                   // how long Start takes; 0 for a plain handler
 		first func(*membertest.Member, int32) // called after the move, before the record is produced
 		then  func(*membertest.Member, int32) // called a second after that
+		back  int64                           // how far kgo.AdjustFetchOffsetsFn moves the start
 		want  int
 	}{
 		"a move":            {want: 1},
 		"a move with Start": {start: 100 * time.Millisecond, want: 1},
+		"a relative start":  {back: 1, want: 2},
 		"Seek":              {then: func(m *membertest.Member, p int32) { _ = m.Seek("t", p, 1) }, want: 2},
 		"Resume": {
 			first: func(m *membertest.Member, p int32) { m.Pause("t", p) },
@@ -61,7 +63,12 @@ func TestNoRecordWaitsForAParkedFetch(t *testing.T) {
 					return kafka.StartPartitions(cfg, func(context.Context, member.Partition) (member.PartitionHandler, error) { return slowStarter{}, nil })
 				}
 				var fetches fetchCounter
-				m := start(kgo.WithHooks(&fetches))
+				m := start(kgo.WithHooks(&fetches), kgo.AdjustFetchOffsetsFn(func(_ context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
+					for partition, offset := range offsets["t"] {
+						offsets["t"][partition] = offset.Relative(-c.back)
+					}
+					return offsets, nil
+				}))
 				m.WaitCommitted()
 				other := start()
 				time.Sleep(5 * time.Second)

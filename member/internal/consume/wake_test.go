@@ -19,7 +19,7 @@ func TestAFetchIsCanceledOnlyIfReconnectingIsFaster(t *testing.T) {
 	}{
 		"a parked fetch":                 {[]broker{{5 * ms, 100 * ms}, {5 * ms, 400 * ms}}, true},
 		"no fetch":                       {[]broker{{5 * ms, none}, {5 * ms, 100 * ms}}, false},
-		"a fetch with the new partition": {[]broker{{5 * ms, ms}}, false},
+		"a fetch with the new partition": {[]broker{{5 * ms, 9 * ms}}, false},
 		"a fetch that is about to end":   {[]broker{{5 * ms, 490 * ms}}, false},
 		"a slow handshake":               {[]broker{{150 * ms, 100 * ms}}, false},
 		"another slow handshake":         {[]broker{{5 * ms, 100 * ms}, {150 * ms, 100 * ms}}, false},
@@ -38,7 +38,7 @@ func TestAFetchIsCanceledOnlyIfReconnectingIsFaster(t *testing.T) {
 				})
 			}
 			time.Sleep(time.Second)
-			if got := f.worthCanceling(0, maxWait); got != c.want {
+			if got := f.worthCanceling(0, time.Now().Add(-wakeDelay), maxWait); got != c.want {
 				t.Errorf("%s: got %t, want %t", name, got, c.want)
 			}
 		})

@@ -66,11 +66,16 @@ func (s *Session) Leave(timeout time.Duration, releaseInstance bool, revoke func
 	return err == nil && now == id && !xsync.Closed(done) && s.Rejoining()
 }
 
-// HoldRejoin is called in kgo's revocation callback, and waits briefly for an imminent Leave. If kgo rejoined
-// first, the leave would cause another rebalance. The wait is short because the revoked partitions need either.
+const (
+	rejoinHold = 20 * time.Millisecond // short, because revoked partitions wait for the rejoin or the leave
+	cancelHold = 2 * time.Millisecond  // kgo cancels its session on another goroutine, and does not report it
+)
+
+// HoldRejoin keeps a revocation from returning to kgo before an imminent Leave. If kgo rejoins first, as it still
+// may on a busy machine, the leave causes another rebalance.
 func (s *Session) HoldRejoin() {
-	if !xsync.Sleep(s.ctx, 20*time.Millisecond) {
-		time.Sleep(2 * time.Millisecond) // kgo cancels its session on another goroutine, and does not report it
+	if !xsync.Sleep(s.ctx, rejoinHold) {
+		time.Sleep(cancelHold)
 	}
 }
 

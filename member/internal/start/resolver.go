@@ -61,7 +61,7 @@ func (r *Resolver) Resolve(ctx context.Context, offsets map[kgox.TopicPartition]
 	byTimestamp := make(map[int64][]kgox.TopicPartition)
 	for _, tp := range all {
 		o := kgox.PartsOf(offsets[tp])
-		if o.At >= 0 && !o.ByTime && !r.IsInitial(offsets[tp]) {
+		if o.At >= 0 && o.Relative == 0 && !o.ByTime && !r.IsInitial(offsets[tp]) {
 			continue // committed, or set by kgo.AdjustFetchOffsetsFn
 		}
 		if o.At == kgox.AtEnd && r.sizes.isNew(ctx, tp) {
