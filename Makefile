@@ -171,10 +171,10 @@ bench-transact: ## transact.Run compared with kgo's GroupTransactSession (7 minu
 # Setups to measure alone, such as "groupkit,kgo".
 SETUPS ?=
 
-bench-deploy: ## deploy downtime compared with kgo, Java and sarama, and with state to load (45 minutes); SETUPS=groupkit,kgo selects setups
+bench-deploy: ## deploy downtime compared with kgo, Java and sarama, and with state to load (45 minutes); SETUPS=groupkit,kgo selects setups, and REPEAT=deploy, crash or coordinator measures that five times
 	scripts/debian-packages.sh mvn=maven 'javac=openjdk-17-jdk-headless|openjdk-21-jdk-headless'
 	go -C integration build -o $(BIN)/deploy ./deploy
-	cd integration && ./engine.sh run -- $(BIN)/deploy -setups '$(SETUPS)'
+	cd integration && ./engine.sh run -- $(BIN)/deploy -setups '$(SETUPS)' -repeat '$(REPEAT)'
 
 # Flags of integration/skew, such as "-loads hot -length 3m -settle 1m". Only the default run replaces the chart.
 SKEW ?= -chart $(CURDIR)/docs/images/skew.svg

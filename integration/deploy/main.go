@@ -2,7 +2,7 @@
 // how many records are redelivered. For consumers that load state, it measures how long records wait
 // during a scale-up and a deploy.
 //
-//	go run ./deploy [-setups "groupkit,kgo"]
+//	go run ./deploy [-setups "groupkit,kgo"] [-repeat deploy]
 //
 // `make bench-deploy` runs it, and it prints the tables of docs/reference/benchmarks.md. simulate/deploy_test.go
 // measures the same in virtual time, for CI.
@@ -30,20 +30,24 @@ func main() {
 		return
 	}
 	chosen := flag.String("setups", "", "comma-separated names of the setups to measure; all if empty")
+	repeat := flag.String("repeat", "", "measure only this disruption (deploy, crash or coordinator), five times")
 	flag.Parse()
 	log.SetFlags(log.Ltime)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := compare(ctx, *chosen); err != nil {
+	if err := compare(ctx, *chosen, disruption(*repeat)); err != nil {
 		log.Fatal(err)
 	}
 }
 
 // compare runs the scenarios of the named setups.
-func compare(ctx context.Context, names string) error {
+func compare(ctx context.Context, names string, repeat disruption) error {
 	setups, err := choose(names)
 	if err != nil {
 		return err
+	}
+	if repeat != "" && !slices.Contains(disruptions, repeat) {
+		return fmt.Errorf("invalid -repeat %q: use one of %v", repeat, disruptions)
 	}
 	var stateless, stateful []setup
 	for _, s := range setups {
@@ -54,7 +58,7 @@ func compare(ctx context.Context, names string) error {
 		}
 	}
 	if len(stateless) > 0 {
-		if err := compareStateless(ctx, stateless); err != nil {
+		if err := compareStateless(ctx, stateless, repeat); err != nil {
 			return err
 		}
 	}
@@ -64,8 +68,9 @@ func compare(ctx context.Context, names string) error {
 	return nil
 }
 
-// compareStateless measures a deploy, a crash and a coordinator failure, and prints their table.
-func compareStateless(ctx context.Context, setups []setup) (err error) {
+// compareStateless measures a deploy, a crash and a coordinator failure, and prints their table. With
+// repeat, the setups take turns at that disruption.
+func compareStateless(ctx context.Context, setups []setup, repeat disruption) (err error) {
 	if slices.ContainsFunc(setups, func(s setup) bool { return s.java != nil }) {
 		if err := peers.BuildJava(ctx); err != nil {
 			return err
@@ -81,18 +86,26 @@ func compareStateless(ctx context.Context, setups []setup) (err error) {
 		}
 	}()
 	var results []result
-	for _, together := range trials {
+	runs, measured := 1, disruptions
+	if repeat != "" {
+		runs, measured = 5, []disruption{repeat}
+	}
+	for _, together := range slices.Repeat(trials, runs) {
 		chosen := slices.DeleteFunc(slices.Clone(together), func(s setup) bool {
 			return !slices.ContainsFunc(setups, func(wanted setup) bool { return wanted.Name == s.Name })
 		})
 		if len(chosen) == 0 {
 			continue
 		}
-		measured, err := try(ctx, c, chosen)
+		more, err := try(ctx, c, chosen, measured)
 		if err != nil {
 			return err
 		}
-		results = append(results, measured...)
+		results = append(results, more...)
+	}
+	if repeat != "" {
+		fmt.Println(repeatedTable(results, repeat))
+		return nil
 	}
 	fmt.Println(table(results))
 	fmt.Println(waitsTable(results))

@@ -31,10 +31,22 @@ const (
 	coordinatorOutage = 40 * time.Second
 )
 
-// A result is the cost of one setup.
+// A disruption is what happens to a group.
+type disruption string
+
+const (
+	aDeploy      disruption = "deploy"
+	aCrash       disruption = "crash"
+	aCoordinator disruption = "coordinator"
+)
+
+// disruptions are in the order of the tables' columns.
+var disruptions = []disruption{aDeploy, aCrash, aCoordinator}
+
+// A result is the cost of one setup in one run.
 type result struct {
-	Setup                      string
-	Deploy, Crash, Coordinator impact
+	Setup   string
+	Impacts map[disruption]impact
 }
 
 // An impact is the effect of one disruption on a group.
@@ -62,7 +74,7 @@ func (t *trial) impact(g *group, s ledger.Span) impact {
 }
 
 // try measures the setups.
-func try(ctx context.Context, c *cluster.Cluster, setups []setup) ([]result, error) {
+func try(ctx context.Context, c *cluster.Cluster, setups []setup, measured []disruption) ([]result, error) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Seeds()...))
 	if err != nil {
 		return nil, err
@@ -72,7 +84,7 @@ func try(ctx context.Context, c *cluster.Cluster, setups []setup) ([]result, err
 	if err := t.prepare(ctx, setups); err != nil {
 		return nil, err
 	}
-	return t.run(ctx)
+	return t.run(ctx, measured)
 }
 
 // prepare creates the topic on one broker, and picks groups that another broker coordinates.
@@ -94,7 +106,7 @@ func (t *trial) prepare(ctx context.Context, setups []setup) error {
 	return createTopic(ctx, t.client, t.topic, others[0])
 }
 
-func (t *trial) run(ctx context.Context) (results []result, err error) {
+func (t *trial) run(ctx context.Context, measured []disruption) (results []result, err error) {
 	defer func() {
 		for _, g := range t.groups {
 			err = errors.Join(err, g.stop())
@@ -121,29 +133,19 @@ func (t *trial) run(ctx context.Context) (results []result, err error) {
 	}
 	results = make([]result, len(t.groups))
 	for i, g := range t.groups {
-		results[i].Setup = g.setup.Name
+		results[i] = result{g.setup.Name, make(map[disruption]impact)}
 	}
-	for _, trouble := range []struct {
-		lasts time.Duration
-		do    func(context.Context, *group) error
-		into  func(*result) *impact
-	}{
-		{(members + 1) * restartInterval, deploy, func(r *result) *impact { return &r.Deploy }},
-		{crashDuration, crash, func(r *result) *impact { return &r.Crash }},
-	} {
-		costs, err := t.each(ctx, trouble.lasts, trouble.do)
+	for _, d := range measured {
+		costs, err := t.disrupt(ctx, d)
 		if err != nil {
 			return nil, err
 		}
 		for i := range results {
-			*trouble.into(&results[i]) = costs[i]
+			results[i].Impacts[d] = costs[i]
 		}
 		if err := t.settle(ctx, t.groups...); err != nil {
 			return nil, err
 		}
-	}
-	if err := t.loseCoordinator(ctx, results); err != nil {
-		return nil, err
 	}
 	cancel(nil)
 	writing.Wait()
@@ -154,6 +156,17 @@ func (t *trial) run(ctx context.Context) (results []result, err error) {
 		}
 	}
 	return results, nil
+}
+
+// disrupt returns the impact of d on each group.
+func (t *trial) disrupt(ctx context.Context, d disruption) ([]impact, error) {
+	switch d {
+	case aDeploy:
+		return t.each(ctx, (members+1)*restartInterval, deploy)
+	case aCrash:
+		return t.each(ctx, crashDuration, crash)
+	}
+	return t.loseCoordinator(ctx)
 }
 
 // restartSeconds are the intervals of a deploy. With a constant interval, every restart would come at the same
@@ -182,23 +195,20 @@ func crash(_ context.Context, g *group) error {
 }
 
 // loseCoordinator kills the coordinator of all groups, and restarts it.
-func (t *trial) loseCoordinator(ctx context.Context, results []result) error {
+func (t *trial) loseCoordinator(ctx context.Context) (costs []impact, err error) {
 	s := ledger.Span{From: time.Now()}
 	s.To = s.From.Add(coordinatorOutage)
 	if err := t.cluster.Kill(ctx, t.coordinator); err != nil {
-		return err
+		return nil, err
 	}
 	if err := pause(ctx, time.Until(s.To)+2*ledger.Noticeable); err != nil {
-		return err
+		return nil, err
 	}
 	for i, g := range t.groups {
-		results[i].Coordinator = t.impact(g, s)
-		log.Printf("%s: %+v", g.setup.Name, results[i].Coordinator)
+		costs = append(costs, t.impact(g, s))
+		log.Printf("%s: %+v", g.setup.Name, costs[i])
 	}
-	if err := t.cluster.Restart(ctx, t.coordinator); err != nil {
-		return err
-	}
-	return t.settle(ctx, t.groups...)
+	return costs, t.cluster.Restart(ctx, t.coordinator)
 }
 
 // each applies a disruption to every group and measures it for the same duration. The groups are
