@@ -2,9 +2,7 @@ package bench
 
 import (
 	"fmt"
-	"math"
 	"os"
-	"slices"
 	"testing"
 	"time"
 )
@@ -28,9 +26,8 @@ func BenchmarkAutoBalance(b *testing.B) {
 			with, without := samples[gridBalanced], samples[gridMember]
 			base, throughput, cpu = append(base, without.throughput), append(throughput, with.throughput/without.throughput), append(cpu, with.cpu/without.cpu)
 		}
-		slices.Sort(throughput)
-		outside := int(pairs/2 - 0.98*math.Sqrt(pairs)) // the sign test's interval for a median
-		table += fmt.Sprintf("| `%s` | %.0f | %.3f | %.3f–%.3f | %.3f |\n", cell, median(base), median(throughput), throughput[outside], throughput[pairs-1-outside], median(cpu))
+		low, high := resampled(throughput)
+		table += fmt.Sprintf("| `%s` | %.0f | %.3f | %.3f–%.3f | %.3f |\n", cell, median(base), median(throughput), low, high, median(cpu))
 	}
 	fmt.Fprintf(os.Stderr, "\n%s\n", table)
 }

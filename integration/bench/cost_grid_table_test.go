@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -53,28 +54,41 @@ type gridTable struct {
 	cells, missed int
 }
 
-func (t *gridTable) add(cell gridCell, samples map[gridSide][]gridSample) {
-	throughput, p99 := 0.0, math.Inf(1)
-	for side := range samples {
-		if peer := gridMedians(samples[side]); side != gridMember {
-			throughput, p99 = max(throughput, peer.throughput), min(p99, peer.p99)
-		}
+// A gridRatio is the median of the Member's ratios to a peer in each round, and its 95% interval.
+type gridRatio struct{ median, low, high float64 }
+
+func newGridRatio(ours, peer []gridSample, of func(gridSample) float64) gridRatio {
+	ratios := make([]float64, len(ours))
+	for round := range ours {
+		ratios[round] = of(ours[round]) / of(peer[round])
 	}
-	ours := gridMedians(samples[gridMember])
+	low, high := resampled(ratios)
+	return gridRatio{median(ratios), low, high}
+}
+
+func (r gridRatio) String() string { return fmt.Sprintf("%.2f (%.2f–%.2f)", r.median, r.low, r.high) }
+
+func (t *gridTable) add(cell gridCell, samples map[gridSide][]gridSample) {
+	ours, peers := samples[gridMember], cell.sides()[1:]
+	fastest := slices.MaxFunc(peers, func(a, b gridSide) int {
+		return cmp.Compare(gridMedians(samples[a]).throughput, gridMedians(samples[b]).throughput)
+	})
+	promptest := slices.MinFunc(peers, func(a, b gridSide) int { return cmp.Compare(gridMedians(samples[a]).p99, gridMedians(samples[b]).p99) })
+	throughput := newGridRatio(ours, samples[fastest], func(s gridSample) float64 { return s.throughput })
 	var misses []string
-	if ours.throughput < gridThroughputTarget*throughput {
+	if throughput.median < gridThroughputTarget {
 		misses = append(misses, "throughput")
 	}
 	p99Ratio := "–"
-	switch {
+	switch p99 := gridMedians(samples[promptest]).p99; {
 	case cell.Rate == gridBacklog:
 	case math.IsInf(p99, 1):
 		misses = append(misses, "no peer kept up")
-	case ours.p99 > gridLatencyTarget*p99+gridLatencySlack:
-		misses = append(misses, "p99")
-		fallthrough
 	default:
-		p99Ratio = fmt.Sprintf("%.2f", ours.p99/p99)
+		ratio := newGridRatio(ours, samples[promptest], func(s gridSample) float64 { return s.p99 })
+		if p99Ratio = ratio.String(); ratio.median > gridLatencyTarget+gridLatencySlack/p99 {
+			misses = append(misses, "p99")
+		}
 	}
 	verdict := "met"
 	if t.cells++; len(misses) > 0 {
@@ -85,7 +99,7 @@ func (t *gridTable) add(cell gridCell, samples map[gridSide][]gridSample) {
 		s := gridMedians(samples[side])
 		name, ratios, latency := "", "| |", fmt.Sprintf("%.1f ms", s.p99*1e3)
 		if side == gridMember {
-			name, ratios = fmt.Sprintf("`%s`", cell), fmt.Sprintf("%.2f | %s | %s", s.throughput/throughput, p99Ratio, verdict)
+			name, ratios = fmt.Sprintf("`%s`", cell), fmt.Sprintf("%s | %s | %s", throughput, p99Ratio, verdict)
 		}
 		if cell.Rate == gridBacklog {
 			latency = "–"
@@ -97,7 +111,7 @@ func (t *gridTable) add(cell gridCell, samples map[gridSide][]gridSample) {
 }
 
 func (t *gridTable) String() string {
-	return "| Cell | Side | Records/s | p99 | CPU/record | Peak heap | Throughput ratio | p99 ratio | Targets |\n" +
+	return "| Cell | Side | Records/s | p99 | CPU/record | Peak heap | Throughput ratio (95%) | p99 ratio (95%) | Targets |\n" +
 		"|---|---|--:|--:|--:|--:|--:|--:|---|\n" + t.rows.String() +
 		fmt.Sprintf("\n%d of %d cells meet the targets.\n", t.cells-t.missed, t.cells)
 }
@@ -118,16 +132,16 @@ func TestGridP99CountsUnhandledRecordsAsLate(t *testing.T) {
 func TestGridTableComparesWithTheBetterPeer(t *testing.T) {
 	t.Parallel()
 	for want, ours := range map[string]gridSample{
-		"| 0.96 | 1.24 | met |":                         {throughput: 96, p99: 0.124},
-		"| 0.94 | 1.00 | **missed: throughput** |":      {throughput: 94, p99: 0.1},
-		"| 1.00 | 1.26 | **missed: p99** |":             {throughput: 100, p99: 0.126},
-		"| 0.20 | +Inf | **missed: throughput, p99** |": {throughput: 20, p99: math.Inf(1)},
+		"| 0.96 (0.01–0.96) | 1.24 (1.24–90.00) | met |":                         {throughput: 96, p99: 0.124},
+		"| 0.94 (0.01–0.94) | 1.00 (1.00–90.00) | **missed: throughput** |":      {throughput: 94, p99: 0.1},
+		"| 1.00 (0.01–1.00) | 1.26 (1.26–90.00) | **missed: p99** |":             {throughput: 100, p99: 0.126},
+		"| 0.20 (0.01–0.20) | +Inf (90.00–+Inf) | **missed: throughput, p99** |": {throughput: 20, p99: math.Inf(1)},
 	} {
 		var table gridTable
 		table.add(gridCell{100, gridFree, 1}, map[gridSide][]gridSample{
 			gridMember:   {ours, {throughput: 1, p99: 9}, ours}, // the median ignores the outlier
-			gridPlain:    {{throughput: 100, p99: 0.2}},
-			gridParallel: {{throughput: 90, p99: 0.1}},
+			gridPlain:    slices.Repeat([]gridSample{{throughput: 100, p99: 0.2}}, 3),
+			gridParallel: slices.Repeat([]gridSample{{throughput: 90, p99: 0.1}}, 3),
 		})
 		if got := table.String(); !strings.Contains(got, want) {
 			t.Errorf("got\n%s\nwant a row with %q", got, want)
