@@ -87,6 +87,7 @@ func TestSecurity(t *testing.T) {
 	t.Run("groupctl logs in with TLS, PLAIN and SCRAM", func(t *testing.T) { groupctlLogsIn(t, c, authority) })
 	t.Run("members report why they cannot join", func(t *testing.T) { membersReportJoinErrors(t, c) })
 	t.Run("watches report stalls and missing rights", func(t *testing.T) { watches.checkAll(t) })
+	t.Run("transact.Run names its missing ACLs", func(t *testing.T) { transactNamesItsACLs(t, c) })
 }
 
 // startSecured starts the cluster, and creates the users and everything that the views show.

@@ -76,3 +76,18 @@ func TestExitCodesOfLimits(t *testing.T) {
 		check("group list --max-lag 1000000", exit.Partial, "partitions could not be read")
 	})
 }
+
+func TestTheGroupOfTransactionsIsShownWithItsOwnerAndHasNoLag(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newCluster(t)
+		produceAndCommit(t, fake, "enrich", 0, 10, 10)
+		produceAndCommit(t, fake, "enrich.transact", 0, 0, 3)
+		for _, args := range []string{"group list --max-lag 0 --state empty", "group describe enrich.transact"} {
+			result := fake.run(t, strings.Fields(args)...)
+			result.wantCode(exit.OK)
+			if want := "GROUP TRANSACTIONS-COMMIT-TO enrich enrich.transact"; !strings.Contains(strings.Join(strings.Fields(result.stdout), " "), want) {
+				t.Errorf("%s: got\n%s\nwant the table %q", args, result.stdout, want)
+			}
+		}
+	})
+}

@@ -1,9 +1,11 @@
 package act_test
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -11,6 +13,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/act"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/member"
 )
 
 func TestARewindThatTransactionsWouldSkipIsRefused(t *testing.T) {
@@ -59,6 +62,27 @@ func TestARewindThatTransactionsWouldSkipIsRefused(t *testing.T) {
 		}
 		if problems := errorsOf(a.PlanReset(ctx, "workers", act.ToStart(), orders)); len(problems) > 0 {
 			t.Errorf("got %v after the suggested deletion, want no error", problems)
+		}
+	})
+}
+
+// The second group's offsets pass the target only after the plan was made.
+func TestALiveRewindThatTransactionsWouldSkipIsRefused(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		g := newLiveGroup(t, member.Config{})
+		actor := act.New(g.client)
+		plan := plannedLive(t, actor, act.ToOffset(10))
+		var stored kadm.Offsets
+		stored.AddOffset("orders", 0, 20, -1)
+		if err := kadm.NewClient(g.client).CommitAllOffsets(t.Context(), "workers.transact", stored); err != nil {
+			t.Fatal(err)
+		}
+		answer, err := actor.ResetLive(t.Context(), plan, nil)
+		if problem, _ := errors.AsType[inspect.Problem](errors.Join(err, answer.Err())); problem.Code != act.CodeTransacted {
+			t.Errorf("got %v and %v, want TRANSACTED", err, answer.Errors)
+		}
+		if time.Sleep(20 * time.Second); g.times(1, 10) != 1 {
+			t.Errorf("a record was handled %d times, want once", g.times(1, 10))
 		}
 	})
 }
