@@ -59,7 +59,7 @@ func TestDrainWaitsWhileAnotherMemberMayTakeAPartition(t *testing.T) {
 		want     time.Duration
 	}{
 		"no assignment arrives":             {2, false, func(*rig) {}, time.Minute},
-		"the last partition is revoked":     {2, false, (*rig).Emptied, time.Second},
+		"the last partition is revoked":     {2, false, func(r *rig) { r.Emptied() }, time.Second},
 		"nobody takes a partition":          {2, false, func(r *rig) { r.Assigned(r.encoded, both, false) }, time.Second},
 		"the successors are warming up":     {2, false, func(r *rig) { r.Assigned(r.encoded, both, true) }, time.Minute},
 		"the leader has not seen the drain": {2, false, func(r *rig) { r.Assigned(nil, both, false) }, time.Minute},
