@@ -11,8 +11,8 @@ import (
 )
 
 // The size of a group follows its work: the rate of its records times their cost. A higher rate is
-// believed at once. A higher cost is not, because scaling causes it too. Partitions that move have cold
-// caches, and members that share a saturated database only slow each other down:
+// believed once two readings show it. A higher cost is not, because scaling causes it too. Partitions that move
+// have cold caches, and members that share a saturated database only slow each other down:
 //
 //	settled ─ partitions move ─► settling: no cost above the earlier one counts, and the group does not shrink
 //	settling ─ the cost is back, or warmTime is over ─► settled; if growth added little throughput, with a ceiling
@@ -74,6 +74,7 @@ type scaleTerm struct {
 	lowSince  time.Time // since when fewer members would do; zero otherwise
 	lowWanted int       // the most that were wanted since the rates have adapted
 	usualCost float64   // when the group last had enough members; 0 if unknown
+	lastRate  float64   // offsets per second, at the previous reading
 }
 
 // Scale returns the last estimate, if there is one.
@@ -161,8 +162,8 @@ func (s *Scaler) update(now time.Time, w workload, owned assign.Assignment) {
 	switch {
 	case short && w.limited && now.Sub(t.guessedAt) >= holdTime:
 		step := state.Members + max(2, state.Members/2)
-		demand := w.steady
-		if w.cost <= sameCost*t.usualCost { // a saturated database builds a backlog too
+		demand := min(w.steady, w.latest, t.lastRate*w.cost) // a burst shows in only one reading
+		if w.cost <= sameCost*t.usualCost {                  // a saturated database builds a backlog too
 			demand += w.backlog
 		}
 		byRate := membersFor(demand * t.usualCost / w.cost)
@@ -179,7 +180,7 @@ func (s *Scaler) update(now time.Time, w workload, owned assign.Assignment) {
 			limit = LimitedDownstream
 		}
 	}
-	t.scale = Scale{Needed: state.Needed, Work: work, Limit: limit}
+	t.scale, t.lastRate = Scale{Needed: state.Needed, Work: work, Limit: limit}, w.latest/w.cost
 }
 
 func membersFor(work float64) int {

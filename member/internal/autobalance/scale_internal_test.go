@@ -16,7 +16,7 @@ var scaleEpoch = time.Unix(1_800_000_000, 0)
 type phase struct {
 	seconds, members              int
 	rate, cost                    float64
-	backlog                       float64
+	latest, backlog               float64 // latest is the rate if 0
 	newLeader, unlimited, bounded bool
 
 	needed int
@@ -31,7 +31,9 @@ func TestScaler(t *testing.T) {
 		{seconds: 90, members: 9, rate: 21, cost: 0.6, needed: 6, limit: LimitedDownstream}}
 	after := func(first []phase, more ...phase) []phase { return append(first[:len(first):len(first)], more...) }
 	for name, phases := range map[string][]phase{
-		"a higher rate is followed at once": {calm, {seconds: 5, members: 6, rate: 62, cost: 0.2, needed: 17}},
+		"a higher rate is followed at the second reading": {calm, {seconds: 10, members: 6, rate: 62, cost: 0.2, needed: 17}},
+		"a burst adds only a step": {calm,
+			{seconds: 5, members: 6, rate: 56, latest: 1400, cost: 0.2, needed: 9}, {seconds: 10, members: 6, rate: 55, latest: 21, cost: 0.2, backlog: 2.4, needed: 9}},
 		"a lower rate is followed after the hold": {
 			{seconds: 100, members: 6, rate: 7, cost: 0.2, needed: 6}, {seconds: 30, members: 6, rate: 7, cost: 0.2, needed: 2}},
 		"a pause of the producers changes nothing": {calm, {seconds: 60, members: 6, cost: 0.2, needed: 6}, calm,
@@ -56,7 +58,7 @@ func TestScaler(t *testing.T) {
 			{seconds: 130, members: 6, rate: 7, cost: 0.2, unlimited: true, bounded: true, needed: 2}},
 		"the first costs add no members": {
 			{seconds: 100, members: 6, rate: 21, cost: 0.3, needed: 6}, {seconds: 30, members: 6, rate: 21, cost: 0.3, needed: 9}},
-		"the partitions are the limit": {calm, {seconds: 5, members: 6, rate: 500, cost: 0.2, needed: 36, limit: LimitedByPartitions}},
+		"the partitions are the limit": {calm, {seconds: 10, members: 6, rate: 500, cost: 0.2, needed: 36, limit: LimitedByPartitions}},
 		"a ceiling survives its leader, and expires": after(saturated,
 			phase{seconds: 800, members: 6, rate: 21, cost: 0.4, newLeader: true, needed: 6, limit: LimitedDownstream},
 			phase{seconds: 100, members: 6, rate: 21, cost: 0.4, needed: 9}),
@@ -77,7 +79,7 @@ func TestScaler(t *testing.T) {
 				owned := assign.Assignment{"m": {{Topic: "t", Partitions: []int32{int32(p.members)}}}}
 				for range p.seconds / 5 {
 					now = now.Add(5 * time.Second)
-					s.update(now, workload{members: p.members, useful: 36, steady: p.rate * p.cost, backlog: p.backlog, cost: p.cost, limited: !p.unlimited}, owned)
+					s.update(now, workload{members: p.members, useful: 36, steady: p.rate * p.cost, latest: cmp.Or(p.latest, p.rate) * p.cost, backlog: p.backlog, cost: p.cost, limited: !p.unlimited}, owned)
 				}
 				if got, _ := s.Scale(); got.Needed != p.needed || got.Limit != p.limit {
 					t.Fatalf("got %+v after phase %d, want %d members and limit %d", got, i, p.needed, p.limit)

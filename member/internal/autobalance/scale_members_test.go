@@ -83,8 +83,7 @@ func scaleScenarios(seed uint64) []scaleScenario {
 				return nil
 			}},
 		{name: "batches", members: 6, from: 5 * m, length: 25 * m, rate: even, batches: true, least: 6, most: 6, rebalances: many},
-		// 9 members would suffice, but the burst can pass for a higher rate for a few seconds.
-		{name: "backlog", members: 6, from: 5 * m, length: 30 * m, least: 6, most: maxReplicas - 1, rebalances: 12,
+		{name: "backlog", members: 6, from: 5 * m, length: 30 * m, least: 6, most: 10, rebalances: 12,
 			rate: func(at time.Duration, n int) float64 {
 				if at == 6*m {
 					return 200

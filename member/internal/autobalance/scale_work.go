@@ -12,6 +12,7 @@ type workload struct {
 	members int     // that are not draining
 	useful  int     // the most members that can each own a partition
 	steady  float64 // for new records
+	latest  float64 // for new records, at the rate of the last reading alone
 	backlog float64 // to catch up in drainTime
 	err     float64 // the standard error of the rate, as a fraction of it
 	cost    float64 // the seconds for which an average offset occupies a member; 0 if unknown
@@ -51,6 +52,7 @@ func (p *Policy) workload(g assign.Group) (w workload) {
 				most /= s.slotsOf(r)
 			}
 			steady := min(rate*cost, most)
+			w.latest += part.latest * cost
 			behind := max(part.lag()-rate*p.usualLag, 0)
 			if !part.failing && p.observed-part.movedAt <= p.patience {
 				w.backlog += min(behind*cost/drainTime.Seconds(), most-steady)
