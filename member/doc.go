@@ -35,6 +35,9 @@
 //   - Batching: [Config.MaxBatch] and [Config.BatchWait] size the batches for a
 //     bulk write.
 //
+// For exactly-once from Kafka to Kafka, see package
+// [github.com/groupkit/groupkit/member/transact].
+//
 // # Entry points
 //
 // There are four entry points, and each can be used alone:

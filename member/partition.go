@@ -134,13 +134,13 @@ func (cfg *Config) openFunc(open func(context.Context, Partition) (PartitionHand
 		errs = append(errs, errors.New("the open function is nil: pass one to RunPartitions"))
 	}
 	if cfg.Order == ByKey {
-		errs = append(errs, errors.New("RunPartitions cannot be used with ByKey, which calls a partition's handler concurrently: use ByPartition"))
+		errs = append(errs, errors.New("RunPartitions and transact.Run cannot be used with ByKey, which calls a partition's handler concurrently: use ByPartition"))
 	}
 	if len(cfg.RetryDelays) > 0 {
-		errs = append(errs, errors.New("RunPartitions cannot be used with Config.RetryDelays, because a retry may reach a member without the partition's state: use Config.Attempts"))
+		errs = append(errs, errors.New("RunPartitions and transact.Run cannot be used with Config.RetryDelays, because a retry may reach a member without the partition's state: use Config.Attempts"))
 	}
 	if cfg.ReplayTopic != "" {
-		errs = append(errs, errors.New("RunPartitions cannot be used with Config.ReplayTopic, because a replayed record may reach a member without the partition's state: replay to the original topic"))
+		errs = append(errs, errors.New("RunPartitions and transact.Run cannot be used with Config.ReplayTopic, because a replayed record may reach a member without the partition's state: replay to the original topic"))
 	}
 	return func(ctx context.Context, tp kgox.TopicPartition) (consume.PartitionHandler, error) {
 		handler, err := open(ctx, Partition{Topic: tp.Topic, Number: tp.Partition})

@@ -193,7 +193,7 @@
 // test hangs until its timeout. The stack dump shows that goroutine in "sync.Mutex.Lock, synctest". Use a
 // channel of capacity 1 for such a lock. Every goroutine that a scenario starts must exit with it.
 //
-// Not simulated: authorization, quotas, transactional offset commits, topic deletion, and a suspended client
-// process, for which delaying its network is the closest substitute. Randomized runs do not cover ReplayTopic,
+// Not simulated: authorization, quotas, transactional offset commits, and a suspended client process, for which
+// delaying its network is the closest substitute. Randomized runs do not cover topic deletion, ReplayTopic,
 // Hold.Label, abandoned handlers, the creation of retry topics, or records large enough to trim the buffer.
 package simulate

@@ -293,7 +293,7 @@ func (t *Topic) findReaders(ctx context.Context, answer *inspect.Answer[*Replay]
 			switch {
 			case route.Group != nil && group.Group == *route.Group:
 				reads = isReading(group, route.To)
-			case progressOf(group.Group) != t.name:
+			case progressOf(group.Group) != t.name && group.TransactOf == nil:
 				route.Others = append(route.Others, group.Group)
 			}
 		}

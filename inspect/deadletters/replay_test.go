@@ -245,6 +245,9 @@ func TestReplayToTheTopicOfOrigin(t *testing.T) {
 		b := newBilling(t, kafka, 20)
 		audit := kafka.Start(member.Config{Group: "audit", Topics: []string{"orders"}}, member.Each(func(context.Context, *kgo.Record) error { return nil }))
 		audit.WaitCommitted()
+		if err := kadm.NewClient(b.client).CommitAllOffsets(t.Context(), "billing.transact", kadm.OffsetsFromRecords(kgo.Record{Topic: "orders"})); err != nil {
+			t.Fatal(err)
+		}
 		b.fixed.Store(true)
 		answer := b.replay(t, deadletters.Request{ToOrigin: true})
 		if answer.Data.Sent != 20 || !slices.Equal(codes(answer.Warnings), []string{"OTHER_READERS"}) || !slices.Equal(answer.Data.Routes[0].Others, []string{"audit"}) {
