@@ -1,6 +1,8 @@
 package consume
 
 import (
+	"context"
+	"errors"
 	"net"
 	"sync"
 	"time"
@@ -14,14 +16,20 @@ import (
 // kgo adds a new partition only to its next fetch, and the broker may hold the current one for kgo.FetchMaxWait.
 // The member cancels such a fetch, if reconnecting is clearly faster.
 
-// wakeDelay lets kgo start the new partitions, and a busy broker respond by itself.
-const wakeDelay = 10 * time.Millisecond
+const (
+	// wakeDelay lets kgo start the new partitions, and a busy broker respond by itself.
+	wakeDelay = 10 * time.Millisecond
+	// wakeChecks are made at doubling intervals. kgo may start a partition late, or send the next fetch on the
+	// connection that it is closing, and then back off.
+	wakeChecks = 3
+)
 
 // parkedFetches is the kgo hook that follows the fetches in flight. Its maps are by broker.
 type parkedFetches struct {
 	mu        sync.Mutex
 	sent      map[int32]time.Time
 	validated map[int32]time.Time     // kgo's last truncation check, which precedes a partition's first fetch
+	failed    map[int32]time.Time     // the last fetch, unless it succeeded or was canceled
 	connect   map[int32]time.Duration // the last dial and handshake
 }
 
@@ -30,7 +38,8 @@ func (f *parkedFetches) OnBrokerConnect(broker kgo.BrokerMetadata, took time.Dur
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.connect == nil {
-		f.sent, f.validated, f.connect = make(map[int32]time.Time), make(map[int32]time.Time), make(map[int32]time.Duration)
+		f.sent, f.validated = make(map[int32]time.Time), make(map[int32]time.Time)
+		f.failed, f.connect = make(map[int32]time.Time), make(map[int32]time.Duration)
 	}
 	if err == nil {
 		f.connect[broker.NodeID] = took
@@ -43,16 +52,20 @@ func (f *parkedFetches) OnBrokerWrite(broker kgo.BrokerMetadata, key int16, _ in
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		f.sent[broker.NodeID] = time.Now()
+		delete(f.failed, broker.NodeID)
 	}
 }
 
 // OnBrokerE2E implements kgo.HookBrokerE2E.
-func (f *parkedFetches) OnBrokerE2E(broker kgo.BrokerMetadata, key int16, _ kgo.BrokerE2E) {
+func (f *parkedFetches) OnBrokerE2E(broker kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
 	switch kmsg.Key(key) {
 	case kmsg.Fetch:
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		delete(f.sent, broker.NodeID)
+		if err := e2e.Err(); err != nil && !errors.Is(err, context.Canceled) {
+			f.failed[broker.NodeID] = time.Now()
+		}
 	case kmsg.OffsetForLeaderEpoch:
 		f.mu.Lock()
 		defer f.mu.Unlock()
@@ -60,13 +73,15 @@ func (f *parkedFetches) OnBrokerE2E(broker kgo.BrokerMetadata, key int16, _ kgo.
 	}
 }
 
-// worthCanceling reports whether the leader's fetch may lack a partition that was assigned at the given time, and
-// may be held for much longer than reconnecting takes. kgo cancels all fetches, so none in flight may be slow.
+// worthCanceling reports whether the leader's fetch has failed since a partition was assigned, or may lack the
+// partition and be held much longer than reconnecting takes. kgo cancels all fetches, so none in flight may be slow.
 func (f *parkedFetches) worthCanceling(leader int32, assigned time.Time, maxWait time.Duration) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	sent, inFlight := f.sent[leader]
-	if !inFlight || sent.After(assigned) && sent.After(f.validated[leader]) {
+	if failed := f.failed[leader]; failed.After(assigned) {
+		sent = failed
+	} else if !inFlight || sent.After(assigned) && sent.After(f.validated[leader]) {
 		return false
 	}
 	left := maxWait - time.Since(sent)
@@ -90,13 +105,19 @@ func (r *Run) wakeAssigned() {
 	for {
 		select {
 		case a := <-co.assignments:
-			select {
-			case <-time.After(wakeDelay):
-			case <-r.halted:
-				return
-			}
-			if co.heldUp(a) != nil { // only then is a poll interrupted
-				co.polls.between(func() { kgox.RestartFetches(co.client, co.heldUp(a)) })
+			for check := range wakeChecks {
+				select {
+				case <-time.After(wakeDelay << check):
+				case <-r.halted:
+					return
+				}
+				if co.heldUp(a) != nil { // only then is a poll interrupted
+					co.polls.between(func() {
+						ready := co.heldUp(a)
+						a.at = time.Now() // later fetches have the partitions
+						kgox.RestartFetches(co.client, ready)
+					})
+				}
 			}
 		case <-r.halted:
 			return

@@ -1,6 +1,8 @@
 package consume
 
 import (
+	"context"
+	"net"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,13 +13,14 @@ import (
 
 // Broker 0 leads the new partition.
 func TestAFetchIsCanceledOnlyIfReconnectingIsFaster(t *testing.T) {
-	const ms, maxWait, none = time.Millisecond, 500 * time.Millisecond, -1
+	const ms, maxWait, none, failed = time.Millisecond, 500 * time.Millisecond, -1, -2
 	type broker struct{ connect, inFlight time.Duration }
 	for name, c := range map[string]struct {
 		brokers []broker
 		want    bool
 	}{
 		"a parked fetch":                 {[]broker{{5 * ms, 100 * ms}, {5 * ms, 400 * ms}}, true},
+		"a failed fetch":                 {[]broker{{5 * ms, failed}}, true},
 		"no fetch":                       {[]broker{{5 * ms, none}, {5 * ms, 100 * ms}}, false},
 		"a fetch with the new partition": {[]broker{{5 * ms, 9 * ms}}, false},
 		"a fetch that is about to end":   {[]broker{{5 * ms, 490 * ms}}, false},
@@ -32,8 +35,8 @@ func TestAFetchIsCanceledOnlyIfReconnectingIsFaster(t *testing.T) {
 				node := kgo.BrokerMetadata{NodeID: int32(id)}
 				f.OnBrokerConnect(node, b.connect, nil, nil)
 				time.AfterFunc(time.Second-max(b.inFlight, ms), func() {
-					if f.OnBrokerWrite(node, int16(kmsg.Fetch), 0, 0, 0, nil); b.inFlight == none {
-						f.OnBrokerE2E(node, int16(kmsg.Fetch), kgo.BrokerE2E{})
+					if f.OnBrokerWrite(node, int16(kmsg.Fetch), 0, 0, 0, nil); b.inFlight < 0 {
+						f.OnBrokerE2E(node, int16(kmsg.Fetch), kgo.BrokerE2E{ReadErr: map[time.Duration]error{none: context.Canceled, failed: net.ErrClosed}[b.inFlight]})
 					}
 				})
 			}
