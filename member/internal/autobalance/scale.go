@@ -152,15 +152,18 @@ func (s *Scaler) update(now time.Time, w workload, owned assign.Assignment) {
 	}
 	wanted, size := membersFor(work), float64(state.Needed)
 	margin := 1 + certainty*w.err
-	short := steady > margin*highUtilization*size || work > margin*size
+	tooFew := func(n int) bool { return steady > margin*highUtilization*float64(n) || work > margin*float64(n) }
+	short := tooFew(state.Needed)
 	if margin*work >= lowUtilization*(size-1) {
 		t.lowSince = time.Time{}
 	} else if t.lowSince = cmp.Or(t.lowSince, now); now.Sub(t.lowSince) <= holdTime/2 || wanted > t.lowWanted {
 		t.lowWanted = wanted
 	}
-	limit := NotLimited
+	limit, mayGrow := NotLimited, short && w.limited && now.Sub(t.guessedAt) >= holdTime
 	switch {
-	case short && w.limited && now.Sub(t.guessedAt) >= holdTime:
+	case mayGrow && !tooFew(w.members): // the autoscaler has not removed them yet
+		state.Needed = max(state.Needed, min(wanted, w.members))
+	case mayGrow:
 		step := state.Members + max(2, state.Members/2)
 		demand := min(w.steady, w.latest, t.lastRate*w.cost) // a burst shows in only one reading
 		if w.cost <= sameCost*t.usualCost {                  // a saturated database builds a backlog too

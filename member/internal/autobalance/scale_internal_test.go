@@ -64,8 +64,9 @@ func TestScaler(t *testing.T) {
 			phase{seconds: 100, members: 6, rate: 21, cost: 0.4, needed: 9}),
 		"a trial survives its leader": after(saturated[:2],
 			phase{seconds: 400, members: 9, rate: 21, cost: 0.6, newLeader: true, needed: 6, limit: LimitedDownstream}),
-		"a ceiling ends with the bottleneck":    after(saturated, phase{seconds: 130, members: 6, rate: 29, cost: 0.2, needed: 8}),
-		"a ceiling ends if it costs throughput": after(saturated, phase{seconds: 130, members: 6, rate: 21, cost: 0.6, needed: 9}),
+		"a ceiling ends with the bottleneck":     after(saturated, phase{seconds: 130, members: 6, rate: 29, cost: 0.2, needed: 8}),
+		"members that have not left yet suffice": after(saturated, phase{seconds: 30, members: 9, rate: 21, cost: 0.34, backlog: 0.9, needed: 9}),
+		"a ceiling ends if it costs throughput":  after(saturated, phase{seconds: 130, members: 6, rate: 21, cost: 0.6, needed: 9}),
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, now := new(Scaler), scaleEpoch
