@@ -251,7 +251,9 @@ func classicCases() []Case {
 			},
 			duration: 80 * time.Second, // three joins, each of which waits for the slow member
 			cause:    explain.LeavesRepeatedly, also: []explain.Cause{explain.SlowToRejoin},
-			effect: explain.Stalled, // the flapper may get the same partition each time, and leave before it commits
+			// The flapper may get the same partition each time, and leave before it commits. The group may
+			// also be rebalancing at every poll.
+			effects: []explain.Cause{explain.Stalled, explain.StuckRebalance},
 		},
 	}
 }

@@ -35,7 +35,7 @@ type Case struct {
 
 	cause    explain.Cause   // of the first verdict
 	also     []explain.Cause // further causes, any of which may come first
-	effect   explain.Cause   // with also: a true verdict that only some runs produce
+	effects  []explain.Cause // with also: true verdicts that only some runs produce
 	says     string          // a substring of the first verdict
 	missedBy []Source        // the sources that cannot see the incident, and report explain.Fine
 
@@ -119,7 +119,7 @@ func (c Case) check(t testing.TB, from Source, d explain.Diagnosis, offsetsLog b
 		for i, v := range d.Verdicts {
 			if slices.Contains(causes, v.Cause) {
 				found++
-			} else if v.Sure != explain.Possible && (i == 0 || v.Cause != c.effect) {
+			} else if v.Sure != explain.Possible && (i == 0 || !slices.Contains(c.effects, v.Cause)) {
 				t.Errorf("from %s: got the extra verdict %s, want only %v: %s", from, v.Cause, causes, got)
 			}
 		}
