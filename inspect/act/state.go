@@ -38,9 +38,6 @@ func (a *Actor) stateKept(ctx context.Context, group inspect.Group, committed ma
 		return []inspect.Problem{{Code: CodeKeepsState, Target: group.Group, Message: fmt.Sprintf(format, args...)}}
 	}
 	if usesRunPartitions(committed) {
-		if stored, _ := a.transacted(ctx, group.Group, committed); len(stored) > 0 {
-			return nil // transact.Run keeps no state, and checkTransacted covers its offsets
-		}
 		return warn("the group %q has been consumed with RunPartitions: a reset does not rewind its handlers' state, and has no effect if their Start returns an offset from their own store (transact.Run does not); in that case, stop the members and change the offset in the store", group.Group)
 	}
 	if group.TransactOf != nil {

@@ -44,8 +44,8 @@ func TestARewindThatTransactionsWouldSkipIsRefused(t *testing.T) {
 				t.Errorf("got %v, want TRANSACTED with the command %q", problems, want)
 			}
 		}
-		if end, _ := a.PlanReset(ctx, "workers", act.ToEnd(), orders); len(end.Errors) > 0 || slices.Contains(codesOf(end.Warnings), act.CodeKeepsState) {
-			t.Errorf("got %v and %v for a reset to the end, want no error, and no warning about state", end.Errors, end.Warnings)
+		if problems := errorsOf(a.PlanReset(ctx, "workers", act.ToEnd(), orders)); len(problems) > 0 {
+			t.Errorf("got %v for a reset to the end, want no error", problems)
 		}
 		if removal, _ := a.PreviewDeleteGroup(ctx, "workers"); !slices.Contains(codesOf(removal.Warnings), act.CodeTransacted) {
 			t.Errorf("got the warnings %v for a deletion, want TRANSACTED", removal.Warnings)
