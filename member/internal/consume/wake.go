@@ -90,7 +90,7 @@ func (f *parkedFetches) worthCanceling(leader int32, assigned time.Time, maxWait
 			return false
 		}
 	}
-	return true
+	return turnFactor*f.connect[leader] <= left // after a failure, it has no fetch in flight
 }
 
 // An assignment is the new partitions of a rebalance whose start is known to be in the log.
@@ -113,9 +113,10 @@ func (r *Run) wakeAssigned() {
 				}
 				if co.heldUp(a) != nil { // only then is a poll interrupted
 					co.polls.between(func() {
-						ready := co.heldUp(a)
-						a.at = time.Now() // later fetches have the partitions
-						kgox.RestartFetches(co.client, ready)
+						if ready := co.heldUp(a); ready != nil {
+							a.at = time.Now() // later fetches have the partitions
+							kgox.RestartFetches(co.client, ready)
+						}
 					})
 				}
 			}

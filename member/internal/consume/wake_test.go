@@ -21,6 +21,7 @@ func TestAFetchIsCanceledOnlyIfReconnectingIsFaster(t *testing.T) {
 	}{
 		"a parked fetch":                 {[]broker{{5 * ms, 100 * ms}, {5 * ms, 400 * ms}}, true},
 		"a failed fetch":                 {[]broker{{5 * ms, failed}}, true},
+		"a failed fetch on a slow link":  {[]broker{{150 * ms, failed}}, false},
 		"no fetch":                       {[]broker{{5 * ms, none}, {5 * ms, 100 * ms}}, false},
 		"a fetch with the new partition": {[]broker{{5 * ms, 9 * ms}}, false},
 		"a fetch that is about to end":   {[]broker{{5 * ms, 490 * ms}}, false},
