@@ -32,10 +32,20 @@ func (co *Consumer) Pause(topic string, number int32) bool {
 
 // SetPausedAll implements member.Member.PauseAll and ResumeAll.
 func (co *Consumer) SetPausedAll(on bool) {
+	message := "resumed all partitions"
+	if on {
+		message = "paused all partitions until ResumeAll"
+	}
+	if co.setPausedAll(on) {
+		co.cfg.Logger.Info(message, "group", co.cfg.Retry.Group)
+	}
+}
+
+func (co *Consumer) setPausedAll(on bool) (changed bool) {
 	co.mu.Lock()
 	defer co.mu.Unlock()
 	if co.pausedAll == on {
-		return
+		return false
 	}
 	co.pausedAll = on
 	for _, p := range co.partitions {
@@ -43,10 +53,19 @@ func (co *Consumer) SetPausedAll(on bool) {
 		if p.gate.setPausedAll(on); on {
 			p.askToStopLocked()
 		} else {
-			p.progress = time.Now() // the pause was not a stall
+			p.resumeStallTimerLocked()
 			p.notify()
 		}
 		p.mu.Unlock()
+	}
+	return true
+}
+
+// resumeStallTimerLocked keeps a pause from counting as a stall. A call in flight was never paused, and the
+// timer of a backoff starts only when that ends.
+func (p *partition) resumeStallTimerLocked() {
+	if now := time.Now(); p.call == nil && p.progress.Before(now) {
+		p.progress = now
 	}
 }
 
@@ -74,7 +93,7 @@ func (co *Consumer) Resume(topic string, number int32) bool {
 		p.fetch.setPaused(false)
 	}
 	if stopped || was {
-		p.progress = time.Now()
+		p.resumeStallTimerLocked()
 	}
 	p.mu.Unlock()
 	co.mu.Unlock()

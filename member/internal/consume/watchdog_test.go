@@ -100,3 +100,36 @@ func TestAPartitionWithoutACallStallsUnlessItsWaitIsExpected(t *testing.T) {
 		})
 	}
 }
+
+// A circuit breaker may pause and resume more often than StallTimeout.
+func TestResumingRestartsTheStallTimerOnlyWithoutACall(t *testing.T) {
+	for name, c := range map[string]struct{ pause, resume func(*fixture) }{
+		"Resume":    {func(f *fixture) { f.Pause("t", 0) }, func(f *fixture) { f.Resume("t", 0) }},
+		"ResumeAll": {func(f *fixture) { f.SetPausedAll(true) }, func(f *fixture) { f.SetPausedAll(false) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withConsumer(t, Options{}, func(t *testing.T, f *fixture) {
+				f.cfg.Writer = withoutRetryTopics{}
+				check := func(when string, want events.Kind) {
+					t.Helper()
+					c.pause(f)
+					time.Sleep(stallTimeout)
+					c.resume(f)
+					if e, _ := f.p.checkStall(time.Now(), stallTimeout, time.Time{}); e.Kind != want {
+						t.Errorf("%s: got event %q, want %q", when, e.Kind, want)
+					}
+				}
+				check("without a call", "")
+				f.begin(t)
+				check("with a hung call", events.Stalled)
+				check("while it still hangs", "")
+			})
+		})
+	}
+}
+
+type withoutRetryTopics struct{ Writer }
+
+func (withoutRetryTopics) Locate(topic string, number int32) topicPartition {
+	return topicPartition{Topic: topic, Partition: number}
+}
