@@ -94,7 +94,8 @@ const (
 // returns:
 //
 //   - [DeadLetter] for a [Permanent] error.
-//   - [StopPartition] if the dead-letter write keeps failing.
+//   - [StopPartition] if the dead-letter write keeps failing. Once that is fixed,
+//     call [Member.Resume] or restart the member.
 //   - [Retry] for any other error, including a panic. A bad record whose error is
 //     not marked as permanent is therefore retried forever. With
 //     [Config.RetryDelays], that happens in the last retry topic.

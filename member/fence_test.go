@@ -17,7 +17,7 @@ import (
 )
 
 // A store keeps the highest fencing token and rejects lower ones, so that a former leader cannot write.
-func ExampleFence() {
+func ExampleFencingToken() {
 	var highest member.FencingToken
 	write := func(f member.FencingToken, what string) {
 		if f.Compare(highest) < 0 {

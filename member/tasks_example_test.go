@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log"
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync"
 	"time"
@@ -52,8 +50,8 @@ func Example_autoBalance() {
 	// done: <nil>
 }
 
-// Give an autoscaler the member's utilization, and scale on the group's average, for example at 0.7.
-// Unlike lag, utilization rises before the group falls behind. More members than partitions do not help.
+// Tell an autoscaler how many members the group needs. Unlike lag, that number is steady under steady load.
+// plugin/prom exports it as groupkit_members_needed.
 func Example_autoscaling() {
 	client, stop := startKafka(4, "orders")
 	defer stop()
@@ -63,19 +61,24 @@ func Example_autoscaling() {
 		AutoBalance: true, // measures the load
 		Concurrency: 2,    // without a limit, the capacity may be unknown
 	})
-	defer m.Close(context.Background()) // a real program calls RunUntil
+	mustProduce(m, kgo.StringRecord("1 apple"))
 
-	// plugin/prom and plugin/otel export demand and capacity too.
-	serve := func(w http.ResponseWriter, _ *http.Request) {
-		load := m.Load()
-		fmt.Fprintf(w, `{"utilization": %.2f, "capacity": %g}`, load.Demand/load.Capacity, load.Capacity)
-	}
-	response := httptest.NewRecorder()
-	serve(response, nil)
-	fmt.Println(response.Body)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	go func() {
+		defer cancel()
+		for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
+			if scale, ok := m.Scale(); ok { // only the group leader has an estimate
+				fmt.Println("replicas:", scale.Needed)
+				return // a real program keeps exporting it
+			}
+		}
+	}()
+	err := m.RunUntil(ctx, member.Each(func(context.Context, *kgo.Record) error { return nil }))
+	fmt.Println("done:", err)
 
 	// Output:
-	// {"utilization": 0.00, "capacity": 2}
+	// replicas: 1
+	// done: <nil>
 }
 
 // A cache stands in for a partition's state, which takes long to load.
@@ -207,7 +210,7 @@ func Example_retriesAndDeadLetters() {
 	// done: <nil>
 }
 
-// Handle a partition's records concurrently, but each customer's in order. Without OrderKey, the record's key counts.
+// Handle a partition's records concurrently, but each customer's in order. Without OrderKey, records are ordered by their Key.
 func Example_orderByKey() {
 	client, stop := startKafka(1, "orders")
 	defer stop()
