@@ -142,7 +142,8 @@ type Config struct {
 	//
 	// With [ByKey], the member also starts new calls during DrainTimeout to close
 	// gaps. For example, if offset 6 is handled but 5 is still queued, it handles
-	// 5, so that both can be committed.
+	// 5, so that both can be committed. If 5 fails or the partition is paused, 6 is
+	// redelivered, and the member logs a warning.
 	//
 	// The default is 15 s, or a quarter of kgo.RebalanceTimeout if Client sets
 	// that. The maximum is a third of the rebalance timeout, because the

@@ -181,8 +181,9 @@ const (
 	// [Config.OnStall].
 	EventBlocked EventKind = "blocked"
 	// EventHeldUp: with [ByKey], one slow record is holding up its partition. The
-	// member has worked as far ahead of that record as [Config.MaxAhead] or
-	// [Config.BufferBytes] allows, and has been waiting for a second.
+	// member has worked as far ahead of that record as [Config.MaxAhead],
+	// [Config.BufferBytes] or a panic in [Config.OrderKey] allows, and has been
+	// waiting for a second.
 	// Event.Offset is the slow record's offset, and Event.Records is the number
 	// of later records already handled. The event is emitted at most every five
 	// minutes.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -112,4 +113,22 @@ func TestOrderKeyRequiresByKey(t *testing.T) {
 	if want := "Config.OrderKey has no effect"; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("got error %v, want %q", err, want)
 	}
+}
+
+func TestAWaitAfterAnOrderKeyPanicIsReported(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 1)
+		kafka.ProduceRecords(&kgo.Record{Topic: "t", Value: []byte("a")}, &kgo.Record{Topic: "t"})
+		cfg := byKey(member.Config{OrderKey: func(r *kgo.Record) []byte { return []byte{r.Value[0]} }})
+		m := kafka.Start(cfg, member.Each(func(context.Context, *kgo.Record) error {
+			time.Sleep(20 * time.Second)
+			return nil
+		}))
+		m.WaitCommitted()
+		if !slices.ContainsFunc(m.Events(), func(e member.Event) bool {
+			return e.Kind == member.EventHeldUp && e.Offset == 0 && strings.Contains(e.Err.Error(), "OrderKey")
+		}) {
+			t.Error("got no EventHeldUp that names OrderKey, want one for offset 0")
+		}
+	})
 }

@@ -127,6 +127,7 @@ func (co *Consumer) Revoke(revoked map[string][]int32) (emptied bool, uncommitte
 		err = co.cfg.Commits.Final(ctx, forCommit(parts))
 	}
 	uncommitted = uncommittedIn(parts, err)
+	co.warnOfGaps(parts)
 	co.remove(parts)
 	co.emit(events.Event{Kind: events.Revoked, Assigned: groupmeta.List(revoked)})
 	return co.Count() == 0, uncommitted

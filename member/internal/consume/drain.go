@@ -69,6 +69,21 @@ func (co *Consumer) drain(parts []*partition, cause error) error {
 	return errors.Join(errs...)
 }
 
+// warnOfGaps logs the handled records that a drain could not commit, because an earlier one is unhandled.
+func (co *Consumer) warnOfGaps(parts []*partition) {
+	records := 0
+	for _, p := range parts {
+		p.mu.Lock()
+		if !p.keys.isEmpty() {
+			records += p.keys.ahead()
+		}
+		p.mu.Unlock()
+	}
+	if records > 0 {
+		co.cfg.Logger.Warn("records that ByKey handled after a paused, failing or slow record will be redelivered", "group", co.cfg.Retry.Group, "records", records)
+	}
+}
+
 // CancelDrains cancels the handlers of the partitions that are being revoked and are not in kept. Revoke then
 // releases them without a commit, which could rewind their new owner's.
 func (co *Consumer) CancelDrains(kept []assign.TopicPartitions, cause error) {

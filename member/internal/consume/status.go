@@ -63,7 +63,7 @@ func (p *partition) status(facts blocked.Facts, limits blocked.Limits) Status {
 	s.Queued += p.queue.count()
 	if !p.keys.isEmpty() {
 		s.Queued += p.keys.open
-		s.Ahead = len(p.keys.entries) - p.keys.open
+		s.Ahead = p.keys.ahead()
 		s.HeldUp = p.heldUpLocked() != nil
 	}
 	if p.meter != nil {

@@ -107,3 +107,6 @@ func (w *window) position(position kgo.EpochOffset) kgo.EpochOffset {
 	}
 	return position
 }
+
+// ahead returns the number of handled records after the oldest unhandled one.
+func (w *window) ahead() int { return len(w.entries) - w.open }
