@@ -62,7 +62,8 @@ func TestImportsPointDown(t *testing.T) {
 	}
 }
 
-// In the diagram, "a, b ─► c, d" says that a and b each import c and d.
+// In the diagram, "a, b ─► c, d" says that a and b each import c and d. Every other import between its packages
+// must follow a path of arrows.
 func TestDiagramShowsRealImports(t *testing.T) {
 	list := exec.Command("go", "list", "-f", `{{.Name}} {{join .Imports " "}}`, "../member/...", "../inspect/...")
 	out, err := list.Output()
@@ -76,13 +77,13 @@ func TestDiagramShowsRealImports(t *testing.T) {
 			imported[words[0]] = append(imported[words[0]], filepath.Base(path))
 		}
 	}
-	edges := 0
+	drawn, shown := make(map[string][]string), make(map[string]bool)
 	for line := range strings.Lines(pages(t)["docs/architecture.md"]) {
 		steps := strings.Split(strings.ReplaceAll(line, ",", " "), "─►")
 		for i, step := range steps[1:] {
 			for _, from := range strings.Fields(steps[i]) {
 				for _, to := range strings.Fields(step) {
-					edges++
+					drawn[from], shown[from], shown[to] = append(drawn[from], to), true, true
 					if !slices.Contains(imported[from], to) {
 						t.Errorf("the diagram has %s ─► %s, want only imports that go list reports", from, to)
 					}
@@ -90,7 +91,21 @@ func TestDiagramShowsRealImports(t *testing.T) {
 			}
 		}
 	}
-	if edges == 0 {
+	if len(drawn) == 0 {
 		t.Error("got no arrow in architecture.md, want a diagram")
+	}
+	if t.Failed() { // wrong arrows may form a cycle
+		return
+	}
+	var reaches func(from, to string) bool
+	reaches = func(from, to string) bool {
+		return from == to || slices.ContainsFunc(drawn[from], func(next string) bool { return reaches(next, to) })
+	}
+	for from := range shown {
+		for _, to := range imported[from] {
+			if shown[to] && !reaches(from, to) {
+				t.Errorf("%s imports %s, want a path for that in the diagram", from, to)
+			}
+		}
 	}
 }
