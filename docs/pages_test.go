@@ -84,6 +84,7 @@ const given = `package snippets
 import (
 	"context"
 	"database/sql"
+	"net/http"
 	"testing"
 	"time"
 
@@ -121,6 +122,7 @@ var (
 	}
 	prom       struct{ New func(group string) *promMetrics }
 	prometheus struct{ MustRegister func(*promMetrics) }
+	promhttp   struct{ Handler func() http.Handler }
 )
 
 type promMetrics struct {
