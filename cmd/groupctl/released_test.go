@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -14,7 +15,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/cmd/root"
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/settings"
 )
 
 var writeReleased = flag.String("write-released", "", "write the command line of today to this folder of testdata/released")
@@ -135,4 +139,32 @@ func missingFields(at string, was, is any) (missing []string) {
 		}
 	}
 	return missing
+}
+
+// The profile has every key that 59eaf87 accepts. No command runs, so the values only need the right type.
+func TestAProfileOf59eaf87SetsItsFlags(t *testing.T) {
+	path := filepath.Join("testdata", "released", "59eaf87", "profiles")
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := session.New(session.Environment{Getenv: func(name string) string { return map[string]string{profilesVariable: path}[name] }})
+	values := map[string]string{}
+	for commands := root.NewCommand(s).Commands(); len(commands) > 0; commands = append(commands[1:], commands[0].Commands()...) {
+		c := commands[0]
+		if err := cmp.Or(c.ParseFlags([]string{"--profile=all"}), s.Settings().Fill(c)); err != nil {
+			t.Fatal(err)
+		}
+		c.Flags().Visit(func(f *pflag.Flag) { values[settings.Variable(c, f)] = strings.Trim(f.Value.String(), "[]") })
+	}
+	for line := range strings.Lines(string(text)) {
+		key, want, found := strings.Cut(strings.TrimSpace(line), " = ")
+		if !found || strings.HasPrefix(key, "demo-") { // 59eaf87 also accepts and ignores the demo's keys
+			continue
+		}
+		got := values["GROUPCTL_"+strings.ToUpper(strings.ReplaceAll(key, "-", "_"))]
+		if got != want && got != filepath.Join(filepath.Dir(path), want) {
+			t.Errorf("%s: got %q, want %q", key, got, want)
+		}
+	}
 }

@@ -39,6 +39,17 @@ func TestALoadNoteCoexistsWithTheOtherNotes(t *testing.T) {
 	}
 }
 
+func TestTheLoadNoteOfB3276e33IsReadAndWritten(t *testing.T) {
+	const note = " groupkit.load=AR5rSdIAmAB4AIwAAw"
+	want := Load{At: time.Unix(1_800_000_000, 0), Rate: 64, Cost: 0.25, Error: 0.03, Slots: 8, Limit: KnownLimit, Keyed: true, Failing: true, Inherited: true}
+	if got, ok := ReadLoad("m groupkit.fence=7" + note + " groupkit.partitions=12"); !ok || got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+	if got := want.Note(); got != note {
+		t.Errorf("got %q, want %q", got, note)
+	}
+}
+
 // Released members read the first 13 bytes of a note of at most 64 characters.
 func TestASizingExtendsTheReleasedLoadNote(t *testing.T) {
 	const released, extended = "AQJrSdIAmAB4AIAAAw", "AQJrSdIAmAB4AIAAAwAGAAl8AAAHkAAAPAAB"
