@@ -26,16 +26,23 @@ func init() {
 		cfg := old.Config{Group: "g", Topics: []string{"t"}, Client: append(h.Opts(), s.opts()...)}
 		cfg.Lead = lead(h)
 		if s.traits {
-			cfg.Traits = old.Traits{Capacity: 1, Labels: map[string]string{"zone": "a"}}
+			cfg.Traits = old.Traits{Capacity: 2, Labels: map[string]string{"zone": "a"}}
 		}
 		if s.rangeAssignor {
 			cfg.Protocols = []old.Protocol{{Assignor: oldassign.Range()}}
 		}
-		var generation atomic.Int32
+		if s.sticky {
+			cfg.Protocols = []old.Protocol{{Assignor: oldassign.Sticky()}}
+		}
+		if s.configure != nil {
+			s.configure(&cfg)
+		}
+		var assigned atomic.Pointer[old.Event]
+		assigned.Store(new(old.Event))
 		cfg.OnEvent = func(e old.Event) {
 			h.c.t.Logf("%s (COMMIT): %s, generation %d, %v %v", h.Name, e.Kind, e.Generation, e.Assigned, e.Err)
 			if e.Kind == old.EventAssigned {
-				generation.Store(e.Generation)
+				assigned.Store(&e)
 			}
 		}
 		m, err := old.New(cfg)
@@ -45,7 +52,11 @@ func init() {
 		each := old.Each(func(ctx context.Context, r *kgo.Record) error { return handler(ctx, []*kgo.Record{r}) })
 		go func() { _ = m.Run(context.Background(), old.Handler(h.handles("g", member.Handler(each)))) }()
 		h.c.t.Cleanup(func() { h.closed(m.Close) })
-		return versionProcess{leading: m.Leading, close: m.Close, owned: func() int { return m.Health().Owned }, generation: generation.Load}
+		return versionProcess{
+			leading: m.Leading, close: m.Close, owned: func() int { return m.Health().Owned },
+			generation: func() int32 { return assigned.Load().Generation },
+			partitions: func() []int32 { return assigned.Load().Assigned[0].Partitions },
+		}
 	}
 	elect := func(h *Host) versionProcess {
 		e, err := old.Elect("e", old.ElectionConfig{Client: h.Opts(), Lead: lead(h), Payload: []byte(h.Name)})

@@ -12,8 +12,16 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// This file is compiled like release_test.go, for each release that has RunPartitions.
+// This file is compiled like release_test.go, for each release that has RunPartitions and AutoBalance.
 func init() {
+	autoBalance["COMMIT"] = func(config any, planned func([]float64)) {
+		cfg := config.(*old.Config)
+		cfg.AutoBalance, cfg.Concurrency = true, 1
+		cfg.OnPlan = func(_ context.Context, r old.Round) (oldassign.Plan, error) {
+			planned(r.Problem.Topics[0].Weights)
+			return r.Proposed, nil
+		}
+	}
 	statefulVersions["COMMIT"] = func(h *Host, kip848 bool, script Stateful) versionProcess {
 		cfg := old.Config{Group: "g", Topics: []string{"t"}, Client: h.Opts(), GroupProtocol: old.ConsumerProtocol}
 		if !kip848 {

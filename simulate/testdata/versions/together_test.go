@@ -3,13 +3,17 @@ package simulate
 import (
 	"context"
 	"fmt"
+	"math"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	oldbytes "github.com/groupkit/release-59eaf87/export"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/memberbytes"
@@ -58,13 +62,26 @@ var statefulVersions = map[string]statefulVersion{
 	},
 }
 
+// autoBalance turns AutoBalance on in a version's *Config. As the leader, the member reports the weights of "t".
+var autoBalance = map[string]func(config any, planned func(weights []float64)){
+	currentVersion.name: func(config any, planned func([]float64)) {
+		cfg := config.(*member.Config)
+		cfg.AutoBalance, cfg.Concurrency = true, 1
+		cfg.OnPlan = func(_ context.Context, r member.Round) (assign.Plan, error) {
+			planned(r.Problem.Topics[0].Weights)
+			return r.Proposed, nil
+		}
+	},
+}
+
 func reply(leader *Host, joinData []byte) []byte {
 	return fmt.Appendf(nil, "from %s to %s", leader.Name, joinData)
 }
 
 type memberSettings struct {
-	traits, rangeAssignor bool
-	instance              string // "" for a dynamic member
+	traits, rangeAssignor, sticky bool
+	instance                      string           // "" for a dynamic member
+	configure                     func(config any) // if set, edits the version's *Config
 }
 
 func (s memberSettings) opts() []kgo.Opt {
@@ -78,10 +95,11 @@ func (s memberSettings) opts() []kgo.Opt {
 type versionProcess struct {
 	leading    func() bool
 	close      func(context.Context) error
-	owned      func() int    // of a member
-	generation func() int32  // of a member's last assignment
-	data       func() string // the same
-	leader     func() string // the leader's payload, as a candidate sees it
+	owned      func() int     // of a member
+	generation func() int32   // of a member's last assignment
+	data       func() string  // the same
+	partitions func() []int32 // the same, which must not be empty
+	leader     func() string  // the leader's payload, as a candidate sees it
 }
 
 func (p versionProcess) stop(t *T) {
@@ -95,13 +113,22 @@ var currentVersion = libraryVersion{
 	join: func(h *Host, s memberSettings, handler member.Handler) versionProcess {
 		cfg := member.Config{Client: s.opts()}
 		if s.traits {
-			cfg.Traits = member.Traits{Capacity: 1, Labels: map[string]string{"zone": "a"}}
+			cfg.Traits = member.Traits{Capacity: 2, Labels: map[string]string{"zone": "a"}}
 		}
 		if s.rangeAssignor {
 			cfg.Protocols = []member.Protocol{{Assignor: assign.Range()}}
 		}
+		if s.sticky {
+			cfg.Protocols = []member.Protocol{{Assignor: assign.Sticky()}}
+		}
+		if s.configure != nil {
+			s.configure(&cfg)
+		}
 		m := h.Join(cfg, handler)
-		return versionProcess{leading: m.Leading, close: m.Close, owned: func() int { return m.Health().Owned }}
+		return versionProcess{
+			leading: m.Leading, close: m.Close, owned: func() int { return m.Health().Owned },
+			partitions: func() []int32 { return lastOf(m, member.EventAssigned).Assigned[0].Partitions },
+		}
 	},
 	elect: func(h *Host) versionProcess {
 		e := h.Elect("e", member.ElectionConfig{Payload: []byte(h.Name)})
@@ -124,6 +151,7 @@ func TestTogether(t *testing.T) {
 				{name: "traits", settings: memberSettings{traits: true}},
 				{name: "range", settings: memberSettings{rangeAssignor: true}},
 				{name: "static", static: true},
+				{name: "sticky", settings: memberSettings{sticky: true}},
 			} {
 				t.Run("deploy/"+c.name, func(t *testing.T) {
 					if j%len(releases) != i { // the releases share the deploys
@@ -134,11 +162,13 @@ func TestTogether(t *testing.T) {
 			}
 			t.Run("election", func(t *testing.T) { shareAnElection(t, release) })
 			t.Run("notes", func(t *testing.T) { sendNotesTo(t, release) })
+			t.Run("traits", func(t *testing.T) { readTraitsOf(t, release) })
 			t.Run("warm-up", func(t *testing.T) { warmUpWithARelease(t, release) })
 			t.Run("static rollback during a warm-up", func(t *testing.T) { rollBackDuringAWarmUp(t, release) })
 			t.Run("static restart", func(t *testing.T) { restartUnderAnOldLeader(t, release) })
 			if statefulVersions[release.name] != nil {
 				t.Run("stateful", func(t *testing.T) { moveStateBetweenVersions(t, release) })
+				t.Run("AutoBalance", func(t *testing.T) { shareLoadNotes(t, release) })
 			}
 		})
 	}
@@ -183,8 +213,13 @@ func deployAndRollBack(t *testing.T, release libraryVersion, settings memberSett
 			first := settle()
 			from, ledMixedGroup := versions[first], false
 			for _, i := range []int{(first + 1) % 3, (first + 2) % 3, first} {
-				members[i].stop(t)
-				start(to, i)
+				for _, step := range []func(){func() { members[i].stop(t) }, func() { start(to, i) }} {
+					if settings.sticky {
+						wantSticky(t, step, members[(i+1)%3], members[(i+2)%3])
+					} else {
+						step()
+					}
+				}
 				if leader := settle(); versions[leader] == from {
 					ledMixedGroup = true
 				}
@@ -192,6 +227,87 @@ func deployAndRollBack(t *testing.T, release libraryVersion, settings memberSett
 			if !ledMixedGroup {
 				t.Errorf("version %s never led a member of version %s", from, to.name)
 			}
+		}
+		if total, twice := l.awaitHandled(t, c); twice > 0 {
+			t.Errorf("got %d of %d records redelivered, want none", twice, total)
+		}
+	})
+}
+
+// wantSticky runs a step that adds or removes a member. Each other member must only gain or only lose partitions.
+func wantSticky(t *T, step func(), others ...versionProcess) {
+	var before [][]int32
+	for _, m := range others {
+		before = append(before, m.partitions())
+	}
+	step()
+	time.Sleep(10 * time.Second)
+	for i, m := range others {
+		was, is := before[i], m.partitions()
+		kept := slices.DeleteFunc(slices.Clone(was), func(p int32) bool { return !slices.Contains(is, p) })
+		if len(was) == len(is) || len(kept) != min(len(was), len(is)) {
+			t.Errorf("got the partitions %v after %v, want a proper subset or superset", is, was)
+		}
+	}
+}
+
+// readTraitsOf adds a member of the release to a group whose current leader has no traits of its own.
+func readTraitsOf(t *testing.T, release libraryVersion) {
+	simulate(t, Setup{}, func(t *T, c *Cluster) {
+		var traits atomic.Value
+		var cfg member.Config
+		cfg.OnPlan = func(_ context.Context, r member.Round) (assign.Plan, error) {
+			for _, m := range r.Problem.Members {
+				if len(m.Labels) > 0 {
+					traits.Store(fmt.Sprint(m.Capacity, m.Labels))
+				}
+			}
+			return r.Proposed, nil
+		}
+		c.Host("current").Join(cfg, nil)
+		time.Sleep(10 * time.Second)
+		release.join(c.Host("old"), memberSettings{traits: true}, Work(0))
+		time.Sleep(10 * time.Second)
+		if got, want := traits.Load(), "2 map[zone:a]"; got != want {
+			t.Errorf("got the capacity and labels %v, want %s", got, want)
+		}
+	})
+}
+
+// shareLoadNotes passes the leadership of a group with AutoBalance to the current version and back. A new leader
+// has never handled its predecessor's partitions, so their weights can only come from the other version's notes.
+func shareLoadNotes(t *testing.T, release libraryVersion) {
+	simulate(t, Setup{}, func(t *T, c *Cluster) {
+		c.Produce("t", time.Second)
+		want := []float64{0.04, 0.08, 0.16, 0.32} // handler seconds per second; a quieter group would get more padding
+		var l ledger
+		handler := func(ctx context.Context, records []*kgo.Record) error {
+			return l.handler(time.Duration(want[records[0].Partition]*float64(time.Second)))(ctx, records)
+		}
+		var weights atomic.Pointer[[]float64] // of the first assignment since it was cleared
+		start := func(v libraryVersion, host string) versionProcess {
+			defer time.Sleep(time.Minute)
+			return v.join(c.Host(host), memberSettings{configure: func(config any) {
+				autoBalance[v.name](config, func(w []float64) { weights.CompareAndSwap(nil, new(slices.Clone(w))) })
+			}}, handler)
+		}
+		admin := c.Host("admin").Client(kgo.MaxVersions(kversion.V4_0_0())) // responses have topic names
+		defer admin.Close()
+		leader := start(release, "first")
+		for _, v := range []libraryVersion{currentVersion, release} {
+			next := start(v, v.name)
+			offsets, err := kadm.NewClient(admin).FetchOffsets(t.Context(), "g")
+			note, _ := memberbytes.ReadLoad(offsets["t"][leader.partitions()[0]].Metadata)
+			if v.name == release.name && note.Sizing.Needed == 0 {
+				t.Errorf("got the note %+v and error %v from the current leader, want a Sizing", note, err)
+			}
+			weights.Store(nil)
+			leader.stop(t)
+			await(t, v.name+" assigns", func() (bool, string) { return weights.Load() != nil, "no assignment" })
+			if got := *weights.Load(); !slices.EqualFunc(got, want, func(a, b float64) bool { return math.Abs(a/b-1) < 0.15 }) {
+				t.Errorf("version %s got the weights %.3f, want about %v", v.name, got, want)
+			}
+			leader = next
 		}
 		if total, twice := l.awaitHandled(t, c); twice > 0 {
 			t.Errorf("got %d of %d records redelivered, want none", twice, total)
