@@ -19,9 +19,9 @@ import (
 const (
 	// wakeDelay lets kgo start the new partitions, and a busy broker respond by itself.
 	wakeDelay = 10 * time.Millisecond
-	// wakeChecks are made at doubling intervals. kgo may start a partition late, or send the next fetch on the
-	// connection that it is closing, and then back off.
-	wakeChecks = 3
+	// wakeChecks are made 1, 2, 4 and 8 wakeDelays after the assignment. kgo may start a partition late, or send
+	// the next fetch on the connection that it is closing, and then back off.
+	wakeChecks = 4
 )
 
 // parkedFetches is the kgo hook that follows the fetches in flight. Its maps are by broker.
@@ -79,7 +79,7 @@ func (f *parkedFetches) worthCanceling(leader int32, assigned time.Time, maxWait
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	sent, inFlight := f.sent[leader]
-	if failed := f.failed[leader]; failed.After(assigned) {
+	if failed := f.failed[leader]; !failed.Before(assigned) {
 		sent = failed
 	} else if !inFlight || sent.After(assigned) && sent.After(f.validated[leader]) {
 		return false
@@ -107,7 +107,7 @@ func (r *Run) wakeAssigned() {
 		case a := <-co.assignments:
 			for check := range wakeChecks {
 				select {
-				case <-time.After(wakeDelay << check):
+				case <-time.After(wakeDelay << max(check-1, 0)):
 				case <-r.halted:
 					return
 				}

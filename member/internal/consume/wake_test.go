@@ -3,6 +3,7 @@ package consume
 import (
 	"context"
 	"net"
+	"io"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -68,4 +69,16 @@ func TestOnlyAPartitionAtItsStartIsWoken(t *testing.T) {
 			t.Errorf("%s: got %t, want %t", name, !c.want, c.want)
 		}
 	}
+}
+
+// kgo may send the restarted fetch on the connection that it is closing, within one tick of the clock.
+func TestAFetchThatFailsAsItIsRestartedIsRestartedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var f parkedFetches
+		f.OnBrokerConnect(kgo.BrokerMetadata{}, time.Millisecond, nil, nil)
+		f.OnBrokerE2E(kgo.BrokerMetadata{}, int16(kmsg.Fetch), kgo.BrokerE2E{WriteErr: io.EOF})
+		if !f.worthCanceling(0, time.Now(), time.Second) {
+			t.Error("got no restart, want one instead of kgo's backoff")
+		}
+	})
 }
