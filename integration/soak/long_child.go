@@ -92,8 +92,9 @@ func (s *child) runLong() {
 			id, generation := m.Client().GroupMetadata()
 			before := harness.Clock()
 			time.Sleep(100 * time.Millisecond)
-			// The process was paused long enough to be evicted.
-			if id != "" && time.Duration(harness.Clock()-before) > 2*sessionTimeout {
+			// The process was paused long enough to be evicted. While it joins, it has an ID but generation -1,
+			// and an empty group accepts such a commit as an admin client's. A Member never sends one.
+			if id != "" && generation >= 0 && time.Duration(harness.Clock()-before) > 2*sessionTimeout {
 				tell(longReport{Stale: s.commit(id, generation)})
 			}
 		}
