@@ -119,3 +119,33 @@ func TestAJoinGroupToAFrozenCoordinatorIsAbandoned(t *testing.T) {
 		}
 	})
 }
+
+// kgo learns of the new coordinator, but never completes a handshake with it, so it writes no request there.
+func TestACoordinatorFreezesAsItTakesOver(t *testing.T) {
+	const last, failover = 11, 10 * time.Second
+	for name, fenceAfter := range map[string]time.Duration{"fenced": failover, "moved": time.Hour} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, Setup{Brokers: last + 1, Topics: map[string]int32{"t": 1}}, func(t *T, c *Cluster) {
+				if err := c.MoveTopicPartition("t", 0, 1); err != nil {
+					t.Fatal(err)
+				}
+				var members []*Member
+				for i := range 6 { // some have a connection to the last broker already
+					protocol := []member.GroupProtocol{member.ClassicProtocol, member.ConsumerProtocol}[i%2]
+					members = append(members, c.Host(fmt.Sprint("m", i)).Join(member.Config{Group: fmt.Sprint("g", i), GroupProtocol: protocol}, nil))
+				}
+				time.Sleep(time.Minute)
+				c.Move(last, 0)
+				c.Freeze(last, fenceAfter, 0)
+				time.Sleep(failover)
+				c.Move(0, 0)
+				time.Sleep(2 * time.Minute)
+				for i, m := range members {
+					if events := m.Events(disruptions...); len(events) > 0 {
+						t.Errorf("m%d got the event %q, want none", i, describe(events[0]))
+					}
+				}
+			})
+		})
+	}
+}

@@ -1,8 +1,10 @@
 package channel
 
 import (
+	"errors"
 	"maps"
 	"net"
+	"os"
 	"reflect"
 	"time"
 
@@ -59,6 +61,8 @@ func (c *Channel) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, co
 	defer w.mu.Unlock()
 	if err == nil {
 		w.conns.unused[broker.NodeID] = conn
+	} else if conn != nil && errors.Is(err, os.ErrDeadlineExceeded) && broker.NodeID >= 0 && w.status != requestInFlight {
+		w.hung = brokerAt(broker.NodeID, broker.Host, broker.Port)
 	}
 }
 

@@ -29,6 +29,7 @@ type groupRequests struct {
 	statusAt time.Time
 	movedAt  time.Time
 	settled  time.Time // when one last got a response that kgo does not retry
+	hung     Broker    // where a handshake has timed out since the last one was written; the next may be waiting for it
 }
 
 // requestStatus is the state of the latest group request.
@@ -70,6 +71,7 @@ func (c *Channel) OnBrokerE2E(broker kgo.BrokerMetadata, key int16, e2e kgo.Brok
 func (c *Channel) Sending(broker kgo.BrokerMetadata, key kmsg.Key) {
 	to, moved := brokerAt(broker.NodeID, broker.Host, broker.Port), false
 	c.watched.update(func(g *groupRequests) {
+		g.hung = Broker{}
 		if moved = to != g.broker; moved {
 			g.broker, g.movedAt = to, time.Now()
 		}
@@ -150,7 +152,11 @@ func (c *Channel) watch() {
 			xsync.Signal(c.doubted)
 		}
 		switch {
-		case !stuck || co.broker == g.broker || co.broker == (Broker{}):
+		case !stuck || co.broker == (Broker{}):
+		case g.hung != (Broker{}) && g.hung != co.broker:
+			c.watched.update(func(now *groupRequests) { now.hung = Broker{} })
+			c.redirect(g.hung)
+		case co.broker == g.broker:
 		case g.broker == (Broker{}):
 			if refreshed != co.broker && c.refreshBrokers() {
 				refreshed = co.broker
