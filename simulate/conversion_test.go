@@ -3,11 +3,13 @@ package simulate
 import (
 	"context"
 	"errors"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -63,6 +65,37 @@ func TestAConversionCancelsADrain(t *testing.T) {
 				if open := c.owners.unclosed(); len(open) != 6 {
 					t.Errorf("got the open handlers %+v, want 6", open)
 				}
+			})
+		})
+	}
+}
+
+// Kafka clears all assignments if a rebalance restarts before the leader's SyncGroup. A conversion then takes
+// every partition for free, although its cooperative owner still has a session.
+func TestAConversionAfterAnInterruptedRebalanceReassignsOwnedPartitions(t *testing.T) {
+	for name, interrupted := range map[string]bool{"interrupted": true, "not interrupted": false} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, Setup{}, func(t *T, c *Cluster) {
+				host := c.Host("a")
+				cut := sync.OnceFunc(func() { host.Cut(30 * time.Second) })
+				owner := host.Join(member.Config{HooksConfig: member.HooksConfig{OnPlan: func(_ context.Context, r member.Rebalance) (assign.Plan, error) {
+					if len(r.Problem.Members) > 1 {
+						cut()
+					}
+					return r.Proposed, nil
+				}}}, nil)
+				time.Sleep(10 * time.Second)
+				c.Host("b").Join(member.Config{}, nil)
+				if time.Sleep(5 * time.Second); interrupted {
+					c.Host("c").Join(member.Config{}, nil)
+					time.Sleep(time.Second)
+				}
+				converter := c.Host("d").Join(member.Config{GroupProtocol: member.ConsumerProtocol}, nil)
+				time.Sleep(10 * time.Second)
+				if kept, taken := owner.Health().Owned, converter.Health().Owned; kept != 4 || (taken > 0) != interrupted {
+					t.Errorf("the owner has %d partitions and the KIP-848 member %d, want 4, and an overlap: %t", kept, taken, interrupted)
+				}
+				time.Sleep(time.Minute)
 			})
 		})
 	}

@@ -33,14 +33,21 @@ type leaderSync struct {
 	assigned  map[string]bool // by partitionName; a partition that is being revoked is assigned to no member
 }
 
-// observe records the assignments of classic leaders.
+// observe records the assignments of classic leaders. Between a leader's JoinGroup response and its SyncGroup, Kafka
+// may clear them: see TestAConversionAfterAnInterruptedRebalanceReassignsOwnedPartitions.
 func (v *conversions) observe(e exchange) {
-	if e.key() != kmsg.SyncGroup {
+	if e.key() != kmsg.SyncGroup && e.key() != kmsg.JoinGroup {
 		return
 	}
 	request, response, err := e.decode()
 	if err != nil {
 		v.c.t.Fatalf("%s: %v", e.host, err)
+	}
+	if join, ok := response.(*kmsg.JoinGroupResponse); ok {
+		if len(join.Members) > 0 && !join.SkipAssignment && request.(*kmsg.JoinGroupRequest).ProtocolType == "consumer" {
+			v.add(leaderSync{arrived: time.Now()})
+		}
+		return
 	}
 	members := request.(*kmsg.SyncGroupRequest).GroupAssignment
 	if kind := request.(*kmsg.SyncGroupRequest).ProtocolType; len(members) == 0 || kind != nil && *kind != "consumer" {
@@ -58,6 +65,10 @@ func (v *conversions) observe(e exchange) {
 			}
 		}
 	}
+	v.add(s)
+}
+
+func (v *conversions) add(s leaderSync) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.synced = append(v.synced, s)
