@@ -2,8 +2,8 @@ package consume
 
 import (
 	"context"
-	"net"
 	"io"
+	"net"
 	"testing"
 	"testing/synctest"
 	"time"
