@@ -271,3 +271,20 @@ func TestAHandlerWithACanceledStartupIsReplaced(t *testing.T) {
 		})
 	}
 }
+
+// The run abandons handlers 6 s after it stops. The open function takes half of that to return.
+func TestALateCloseIsCanceledBeforeTheRunAbandonsIt(t *testing.T) {
+	late := script{close: hang, open: func(ctx context.Context) error {
+		<-ctx.Done()
+		time.Sleep(3 * time.Second)
+		return nil
+	}}
+	withScripts(t, StallReport, script{}, late, func(t *testing.T, f *fixture, r *Run) {
+		f.Prepare(warm, func() {})
+		synctest.Wait()
+		r.Stop(nil)
+		if err := r.stopOpenings()(); err != nil {
+			t.Errorf("got %v, want Close to be canceled in time", err)
+		}
+	})
+}

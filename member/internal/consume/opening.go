@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -169,7 +170,11 @@ func (r *Run) startupFailed(o *opening, attempt int, err error) {
 }
 
 func (r *Run) closeUnstarted(ctx context.Context, tp topicPartition, handler PartitionHandler) {
-	ctx, cancel := context.WithTimeout(ctx, r.cfg.DrainTimeout)
+	from := time.Now()
+	if r.isHalted() { // or stopOpenings could abandon Close before it is canceled
+		from = r.haltedAt
+	}
+	ctx, cancel := context.WithDeadline(ctx, from.Add(r.cfg.DrainTimeout))
 	defer cancel()
 	defer context.AfterFunc(r.cfg.Budget.Deadlines().Drain, cancel)() // a shutdown may leave less time
 	_ = r.closeHandler(ctx, tp, handler, ErrNotStarted)               // there is nothing to commit
