@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/member"
@@ -171,6 +172,10 @@ func (l *leaderHealth) event(p *runProcess, e member.Event) {
 // of higher priority took over; l.mu is held.
 func (l *leaderHealth) displaced(p *runProcess, why error) bool {
 	if errors.Is(why, member.ErrLeaderless) && time.Since(l.kip848) < l.quiet {
+		return true
+	}
+	// If that member leaves before the leader's next heartbeat, the group is classic again, in a new generation.
+	if _, converted := l.c.conversions(); errors.Is(why, kerr.IllegalGeneration) && time.Since(converted) < l.quiet/4 {
 		return true
 	}
 	for priority, joined := range l.joined {
