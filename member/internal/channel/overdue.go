@@ -1,6 +1,7 @@
 package channel
 
 import (
+	"context"
 	"errors"
 	"maps"
 	"net"
@@ -55,13 +56,16 @@ func connOf(broker int32, key kmsg.Key) (_ connKey, ok bool) {
 }
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.
-func (c *Channel) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, conn net.Conn, err error) {
+func (c *Channel) OnBrokerConnect(broker kgo.BrokerMetadata, took time.Duration, conn net.Conn, err error) {
 	w := &c.watched
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if err == nil {
 		w.conns.unused[broker.NodeID] = conn
-	} else if conn != nil && errors.Is(err, os.ErrDeadlineExceeded) && broker.NodeID >= 0 && w.status != requestInFlight {
+	}
+	// A TLS handshake ends with the dialer's context. So do the dials of throughKgo, but after one period.
+	timedOut := errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)
+	if timedOut && took >= 2*c.period && broker.NodeID >= 0 && w.conns.conn == nil {
 		w.hung = brokerAt(broker.NodeID, broker.Host, broker.Port)
 	}
 }
@@ -97,9 +101,12 @@ func (w *groupWatch) written(to kgo.BrokerMetadata, key kmsg.Key) {
 	}
 }
 
-func (w *groupWatch) finished(broker int32, key kmsg.Key) {
+func (w *groupWatch) finished(broker int32, key kmsg.Key, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if err == nil && w.hung.ID == broker { // it is only slow
+		w.hung = Broker{}
+	}
 	if f := w.conns.fetches[broker]; f != nil && key == kmsg.Fetch {
 		f.conn = nil
 	}

@@ -61,7 +61,7 @@ func (c *Channel) OnBrokerWrite(broker kgo.BrokerMetadata, key int16, _ int, _, 
 
 // OnBrokerE2E implements kgo.HookBrokerE2E.
 func (c *Channel) OnBrokerE2E(broker kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
-	c.watched.finished(broker.NodeID, kmsg.Key(key))
+	c.watched.finished(broker.NodeID, kmsg.Key(key), e2e.Err())
 	if !c.cfg.Tapped && kgox.IsMembershipRequest(kmsg.Key(key)) {
 		c.Finished(kgox.GroupResponse{Failure: e2e.Err()})
 	}
