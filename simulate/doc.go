@@ -104,7 +104,9 @@
 //
 // The checks are relaxed for two session timeouts after the coordinator converts a classic group to KIP-848, for the
 // partitions that were being revoked then. If no leader has assigned partitions since the previous conversion, or
-// since the last join phase ended, that can be any.
+// since the last join phase ended, that can be any. (The latter also needs the rebalance to restart, which the run
+// does not observe.)
+//
 // A classic member from before the conversion may overlap with another member, for at most a session
 // timeout plus one handler call. Commits may go backward ("rewinds"), and fencing tokens may fail to increase. The
 // output counts these violations as "excused", with one overlap per handler call. EVENTS=1 logs each overlap.

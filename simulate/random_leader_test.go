@@ -34,6 +34,7 @@ type leaderHealth struct {
 	kip848    time.Time              // when a KIP-848 member last got a response
 	visited   time.Time              // the same, for a request to join
 	leader    *runProcess
+	ledSince  time.Time
 	applied   int       // faults of other processes while the leader was healthy
 	disturbed time.Time // when the last fault or crash of any process ends
 	excused   int       // terms that ended because other processes exhausted a join phase
@@ -146,7 +147,7 @@ func (l *leaderHealth) event(p *runProcess, e member.Event) {
 	defer l.mu.Unlock()
 	switch e.Kind {
 	case member.EventLeading:
-		l.leader = p
+		l.leader, l.ledSince = p, time.Now()
 	case member.EventResigned:
 		if l.leader == p {
 			l.leader = nil
@@ -175,7 +176,7 @@ func (l *leaderHealth) displaced(p *runProcess, why error) bool {
 		return true
 	}
 	// If that member leaves before the leader's next heartbeat, the group is classic again, in a new generation.
-	if _, converted := l.c.conversions(); errors.Is(why, kerr.IllegalGeneration) && time.Since(converted) < l.quiet/4 {
+	if _, converted := l.c.conversions(); errors.Is(why, kerr.IllegalGeneration) && converted.After(l.ledSince) {
 		return true
 	}
 	for priority, joined := range l.joined {
