@@ -109,7 +109,8 @@ type PartitionHandler interface {
 	// If the partition was lost, or Handle took longer than DrainTimeout, Close
 	// gets a ctx that is already canceled, and nothing more is committed. If a
 	// lost partition turns out to still belong to the member, the member opens a
-	// new handler for it.
+	// new handler for it. The ctx is also already canceled if the open function
+	// returned more than DrainTimeout after a shutdown began.
 	Close(ctx context.Context, cause error) error
 }
 
