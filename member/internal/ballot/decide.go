@@ -35,6 +35,7 @@ const maxNumber = 1 << 50
 func Decide(members []Voter, now time.Time) memberbytes.Verdict {
 	members = slices.SortedFunc(slices.Values(members), func(a, b Voter) int { return cmp.Compare(a.ID, b.ID) })
 	var last memberbytes.Ballot
+	won := make(map[string]memberbytes.Ballot) // the newest reported ballot of each winner
 	for i := range members {
 		m := &members[i]
 		if m.Last.Number > maxNumber {
@@ -42,6 +43,9 @@ func Decide(members []Voter, now time.Time) memberbytes.Verdict {
 		}
 		if m.Last.Number > last.Number {
 			last = m.Last
+		}
+		if m.Last.Number > won[m.Last.Leader].Number {
+			won[m.Last.Leader] = m.Last
 		}
 	}
 	// Numbers are times, so that they keep increasing after the last member has left.
@@ -52,13 +56,15 @@ func Decide(members []Voter, now time.Time) memberbytes.Verdict {
 	claims := 0
 	for i := range members {
 		m := &members[i]
-		term := last
+		var term memberbytes.Ballot
 		switch {
 		case m.Holds && m.Last.Leader == m.ID:
 			term = m.Last // regardless of what others have seen since
+		case won[m.ID].Number > m.Last.Number:
+			term = won[m.ID] // if clocks differ, a higher number may be that of an earlier term
 		case m.ID != last.Leader:
 			continue
-		case m.Last.Number == last.Number:
+		default:
 			// It reported the end of this term. If the term never began, nobody has waited
 			// for the one before it.
 			clean = !m.Idle || m.Last.Clean

@@ -135,3 +135,16 @@ func TestAGroupLeaderWithAResetClockKeepsTheHolderAndTheNumbers(t *testing.T) {
 		t.Errorf("got the number %d for the next term, want more than %d", got, term.Number)
 	}
 }
+
+// Clocks differ, so a returning member knows an earlier term with a higher number. The holder's candidacy is a
+// duplicate from before its term.
+func TestAHigherBallotDoesNotHideATermThatMayBeActive(t *testing.T) {
+	got := Decide([]Voter{
+		{"holder", memberbytes.Candidacy{Candidate: true}},
+		{"witness", memberbytes.Candidacy{Last: memberbytes.Ballot{Number: 9, Leader: "holder"}}},
+		{"returned", memberbytes.Candidacy{Candidate: true, Priority: 1, TakesOver: true, Last: memberbytes.Ballot{Number: 12}}},
+	}, ruleTime)
+	if got.Leader != "holder" || !got.Yields {
+		t.Errorf("got %+v, want the holder to yield first", got)
+	}
+}
