@@ -185,6 +185,7 @@ func withProgress(h *history, ordinary *finding, all []*finding) []*finding {
 			v.Cause, v.Sure, v.Do, v.Members = Fine, Likely, doNothing, nil
 			v.Says = "The group has no members, but its offsets keep advancing: its consumers assign partitions themselves, as Flink does."
 			v.quote(at, h.commitSource(), "the last commit that advanced an offset")
+			slices.SortStableFunc(all, func(a, b *finding) int { return cmp.Compare(a.Sure.rank(), b.Sure.rank()) }) // Empty was Certain
 		} else if len(h.backlogs) > 0 {
 			worst := slices.MaxFunc(h.backlogs, func(a, b Observation) int { return cmp.Compare(a.Backlog.Waited, b.Backlog.Waited) })
 			v.Says += fmt.Sprintf(" Records have waited for %s.", waitedIn(worst.Backlog, len(h.backlogs)))

@@ -110,3 +110,16 @@ func TestALaterShutdownChangesNoVerdict(t *testing.T) {
 		}
 	}
 }
+
+func TestSelfAssignedConsumersDoNotOutrankACertainFault(t *testing.T) {
+	a, b := member("a-1", 0), member("b-1", 1)
+	seen := []Observation{
+		polled(0, "Stable", a, b), polled(9, "Stable", a, b), polled(10, "Stable", b),
+		said(11, MemberEvent{Member: "a-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"}),
+		polled(300, "Stable", b), polled(301, "Empty"), polled(600, "Empty"),
+	}
+	got := causesOf(Diagnose("g", append(seen, commits(400, 600, 10, 0)...), Limits{}))
+	if slices.Index(got, Fine) < 1 {
+		t.Errorf("got the verdicts %v, want the fault and then %s", got, Fine)
+	}
+}
