@@ -24,6 +24,10 @@ const (
 	maxRedial = time.Second
 )
 
+// repeatDelay is how long the repeated error of a dial takes. If kgo cannot find the coordinator for an
+// OffsetFetch, it restarts a KIP-848 session without backoff, and would spin.
+const repeatDelay = 10 * time.Millisecond
+
 // Connections are a client's connections by broker address, so that those to a broker that hangs
 // can be closed. The zero value is ready to use.
 type Connections struct {
@@ -96,6 +100,7 @@ func (c *Connections) paced(dial DialFunc, enabled func() bool) DialFunc {
 		failure, recent := a.failure, time.Now().Before(a.redialAt)
 		c.mu.Unlock()
 		if recent && enabled() {
+			time.Sleep(repeatDelay)
 			return nil, failure
 		}
 		conn, err := dial(ctx, network, address)
