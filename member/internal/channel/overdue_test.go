@@ -14,16 +14,18 @@ import (
 func TestOnlyASilentBrokerCountsAsHung(t *testing.T) {
 	coordinator, other := kgo.BrokerMetadata{NodeID: 1}, kgo.BrokerMetadata{NodeID: 2}
 	for name, test := range map[string]struct {
+		conn                    net.Conn
 		err                     error
 		took                    time.Duration
 		joining, responds, want bool
 	}{
-		"Kafka's handshake times out": {err: os.ErrDeadlineExceeded, took: 10 * time.Second, want: true},
-		"a TLS handshake times out":   {err: context.DeadlineExceeded, took: 10 * time.Second, want: true},
-		"the channel's short request": {err: context.DeadlineExceeded, took: time.Second},
-		"a canceled dial":             {err: context.Canceled, took: 10 * time.Second},
-		"JoinGroup waits elsewhere":   {err: os.ErrDeadlineExceeded, took: 10 * time.Second, joining: true},
-		"the broker serves a fetch":   {err: os.ErrDeadlineExceeded, took: 10 * time.Second, responds: true},
+		"Kafka's handshake times out":   {conn: new(net.TCPConn), err: os.ErrDeadlineExceeded, took: 10 * time.Second, want: true},
+		"the same with a short timeout": {conn: new(net.TCPConn), err: os.ErrDeadlineExceeded, took: time.Second, want: true},
+		"a TLS handshake times out":     {err: context.DeadlineExceeded, took: 10 * time.Second, want: true},
+		"the channel's short request":   {err: context.DeadlineExceeded, took: time.Second},
+		"a canceled dial":               {err: context.Canceled, took: 10 * time.Second},
+		"JoinGroup waits elsewhere":     {err: os.ErrDeadlineExceeded, took: 10 * time.Second, joining: true},
+		"the broker serves a fetch":     {err: os.ErrDeadlineExceeded, took: 10 * time.Second, responds: true},
 	} {
 		c := New(Config{Tapped: true})
 		c.period = time.Second
@@ -31,7 +33,7 @@ func TestOnlyASilentBrokerCountsAsHung(t *testing.T) {
 			c.OnBrokerConnect(coordinator, 0, new(net.TCPConn), nil)
 			c.OnBrokerWrite(coordinator, int16(kmsg.JoinGroup), 0, 0, 0, nil)
 		}
-		c.OnBrokerConnect(other, test.took, nil, test.err)
+		c.OnBrokerConnect(other, test.took, test.conn, test.err)
 		if test.responds {
 			c.OnBrokerE2E(other, int16(kmsg.Fetch), kgo.BrokerE2E{})
 		}
