@@ -204,10 +204,11 @@ func (w *randomRun) forward(ctx context.Context, p *runProcess, records []*kgo.R
 }
 
 // workTime returns how long a handler call takes. Long calls expose overlaps. A throttled member cannot
-// keep up with them, so it builds a backlog during faults and speeds up afterwards.
+// keep up with them, so it builds a backlog during faults and speeds up afterwards. ByKey is throttled by
+// the few keys of the workload.
 func (w *randomRun) workTime(p *runProcess) time.Duration {
 	t := p.tuning
-	switch throttled := t.Style != Batch || t.MaxBatch > 0 || t.Concurrency > 0 || t.BufferBytes > 0 || w.deadLetters; {
+	switch throttled := t.Style != Batch || t.MaxBatch > 0 || t.Concurrency > 0 || t.BufferBytes > 0 || w.deadLetters || w.byKey; {
 	case throttled && w.calm:
 		return 10 * time.Millisecond
 	case w.byKey:
