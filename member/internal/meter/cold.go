@@ -17,6 +17,7 @@ const (
 type coldStart struct {
 	active           bool    // the partition reports its inherited cost
 	restarted        bool    // the estimate of the cost no longer includes the first seconds
+	interrupted      bool    // the previous cold start had not ended, so known may be too short
 	fell             bool    // the cost has fallen since the move
 	service, records float64 // since the move
 	known            Cold    // from the last cold start that has ended
@@ -40,8 +41,8 @@ func (c *coldStart) add(age, cost, inherited float64, dropped bool) {
 		return
 	}
 	limit := 1.5 * c.known.Seconds
-	if c.known.Factor == 0 {
-		limit = unknownColdSeconds
+	if c.known.Factor == 0 || c.interrupted && c.known.Factor > minColdFactor {
+		limit = max(limit, unknownColdSeconds)
 	}
 	c.active, c.current = age < minColdSeconds || higher && age < limit, Cold{age, mean / inherited}
 	if !c.active && !higher && !c.fell {

@@ -187,6 +187,7 @@ func TestAMovedPartitionReportsItsOldCostWhileCachesAreCold(t *testing.T) {
 	for _, test := range []struct {
 		name         string
 		known        meter.Cold
+		interrupted  bool    // the previous owner still reported an inherited cost
 		coldFor      int     // seconds in which a record costs four times as much
 		cost         float64 // afterwards
 		until, price float64 // seconds; both within 10%
@@ -196,13 +197,15 @@ func TestAMovedPartitionReportsItsOldCostWhileCachesAreCold(t *testing.T) {
 		{name: "a long one", coldFor: 180, cost: old, until: 180, price: 540},
 		{name: "a very long one", coldFor: 400, cost: old, until: 240, price: 1200},
 		{name: "a very long one again", known: meter.Cold{Seconds: 400, Factor: 4}, coldFor: 400, cost: old, until: 400, price: 1200},
+		{name: "a long one after an interrupted one", known: meter.Cold{Seconds: 80, Factor: 4}, interrupted: true, coldFor: 180, cost: old, until: 180, price: 540},
 		{name: "caches are no longer cold", known: meter.Cold{Seconds: 400, Factor: 4}, cost: old, until: 75},
 		{name: "a slow member", cost: 2 * old, until: 240},
 		{name: "a slow member, and moves were free", known: none, cost: 2 * old, until: 75},
+		{name: "the same after two quick moves", known: none, interrupted: true, cost: 2 * old, until: 75},
 	} {
 		now := time.Unix(0, 0)
 		p := meter.New(meter.Config{Concurrency: 1}, now).Partition("t")
-		p.Inherit(memberbytes.Load{Rate: 1, Cost: old, Slots: 1}.Note() + meter.Context{Cold: test.known}.Note())
+		p.Inherit(memberbytes.Load{Rate: 1, Cost: old, Slots: 1, Inherited: test.interrupted}.Note() + meter.Context{Cold: test.known}.Note())
 		var until float64
 		for second := range 600 {
 			cost := test.cost

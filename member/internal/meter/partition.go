@@ -62,7 +62,7 @@ func (p *Partition) Inherit(metadata string) {
 	defer p.meter.mu.Unlock()
 	if load.Cost > 0 && p.inherited == nil {
 		p.inherited, p.cost = &load, estimate.Mean{Kind: estimate.Duration}
-		p.start = coldStart{active: true, known: ReadContext(metadata).Cold}
+		p.start = coldStart{active: true, interrupted: load.Inherited, known: ReadContext(metadata).Cold}
 	}
 }
 
