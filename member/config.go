@@ -72,8 +72,9 @@ type Config struct {
 
 	// OrderKey returns the key by which [ByKey] orders a record, such as a header
 	// or a field of the value. The default is the record's Key. A record whose key
-	// is nil is unordered. The order holds only within a partition, so records
-	// with the same key must be produced to the same partition.
+	// is nil is unordered; an empty key is ordered like any other. The order holds
+	// only within a partition, so records with the same key must be produced to the
+	// same partition.
 	//
 	// OrderKey gets a copy of the record, as a [Handler] does. It runs on the
 	// partition's goroutine, concurrently for different partitions, and must not

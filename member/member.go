@@ -152,7 +152,8 @@ func (m *Member) Resume(topic string, number int32) bool { return m.consumer.Res
 // PauseAll pauses every partition until [Member.ResumeAll] is called, including
 // retry topics and partitions that are assigned later. Use it while a
 // dependency of the handler is down. It can be called before Run, and from a
-// handler. Each partition behaves as described for [Member.Pause].
+// handler. Each partition behaves as described for [Member.Pause], but only
+// ResumeAll ends the pause.
 //
 // The member stays ready and in its group, so its partitions do not move to
 // other members. [Member.RunPartitions] still opens and starts handlers for new
