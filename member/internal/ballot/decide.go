@@ -62,7 +62,7 @@ func Decide(members []Voter, now time.Time) memberbytes.Verdict {
 			term = m.Last // regardless of what others have seen since
 		case won[m.ID].Number > m.Last.Number:
 			term = won[m.ID] // if clocks differ, a higher number may be that of an earlier term
-			// Otherwise it is that of a later term, which may not have ended.
+			// A higher number may also belong to a later term that has not ended.
 			term.Clean = term.Clean && term.Number == last.Number
 		case m.ID != last.Leader:
 			continue

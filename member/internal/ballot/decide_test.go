@@ -151,12 +151,15 @@ func TestAHigherBallotDoesNotHideATermThatMayBeActive(t *testing.T) {
 
 // The winner missed its verdict, and the leader of a later term was removed without reporting its end.
 func TestAWinnerWaitsForALaterTerm(t *testing.T) {
-	got := Decide([]Voter{
+	voters := []Voter{
 		{"winner", memberbytes.Candidacy{Candidate: true}},
 		{"returned", memberbytes.Candidacy{Last: memberbytes.Ballot{Number: 9, Leader: "winner", Clean: true}}},
 		{"witness", memberbytes.Candidacy{Last: memberbytes.Ballot{Number: 12, Leader: "removed"}}},
-	}, ruleTime)
-	if got.Leader != "winner" || got.Clean {
+	}
+	if got := Decide(voters, ruleTime); got.Leader != "winner" || got.Clean {
 		t.Errorf("got %+v, want the winner to wait for TakeoverDelay", got)
+	}
+	if got := Decide(voters[:2], ruleTime); got.Leader != "winner" || !got.Clean {
+		t.Errorf("without the later term: got %+v, want the winner to lead at once", got)
 	}
 }
