@@ -154,7 +154,8 @@ func (p *search) fits(i int, load float64) bool {
 		return false
 	}
 	// Bins with equal free space are interchangeable, so try only the first.
-	for m, room := range p.rooms {
+	for m := range p.rooms {
+		room := p.rooms[m] // a deeper call may have reallocated rooms
 		if room < weight || slices.Contains(p.rooms[:m], room) {
 			continue
 		}

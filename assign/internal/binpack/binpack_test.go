@@ -59,6 +59,14 @@ func TestSmallProblemsMatchBruteForce(t *testing.T) {
 	}
 }
 
+// The search opens its third bin in a branch that fails, while it is still trying the first two for a heavier item.
+func TestBacktrackingRestoresEveryBin(t *testing.T) {
+	weights, capacities := []float64{12, 8, 5, 4, 4, 3, 2}, []float64{3, 2, 1}
+	if bins, ok := New(weights, capacities).Pack(6.5); !ok || maxLoad(weights, capacities, bins) > 6.5 {
+		t.Errorf("got %v, %t; want a packing within a load of 6.5", bins, ok)
+	}
+}
+
 // Each case is built around a perfect packing at load 1, which is usually too hard to find within
 // the step budget.
 func TestResultsStayCorrectWhenStepsRunOut(t *testing.T) {
