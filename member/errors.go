@@ -31,8 +31,8 @@ var (
 
 	// ErrLeaderless means that a member using the KIP-848 protocol joined. The
 	// group switched to server-side assignment, and so has no leader. If the
-	// coordinator is slow to confirm the switch, the error is [ErrSuperseded]
-	// instead.
+	// leader rejoins before it has learned of the switch, the error is
+	// [ErrSuperseded] instead.
 	ErrLeaderless = classic.ErrLeaderless
 
 	// ErrLeaseExpired means that the coordinator has not acknowledged a heartbeat

@@ -175,8 +175,10 @@ func (l *leaderHealth) displaced(p *runProcess, why error) bool {
 	if errors.Is(why, member.ErrLeaderless) && time.Since(l.kip848) < l.quiet {
 		return true
 	}
-	// If that member leaves before the leader's next heartbeat, the group is classic again, in a new generation.
-	if _, converted := l.c.conversions(); errors.Is(why, kerr.IllegalGeneration) && converted.After(l.ledSince) {
+	// The leader may rejoin as a follower before it learns of the conversion. If the KIP-848 member leaves before
+	// the leader's next heartbeat, the group is classic again, in a new generation.
+	_, converted := l.c.conversions()
+	if converted.After(l.ledSince) && (errors.Is(why, member.ErrSuperseded) || errors.Is(why, kerr.IllegalGeneration)) {
 		return true
 	}
 	for priority, joined := range l.joined {
