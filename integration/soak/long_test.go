@@ -23,6 +23,10 @@ import (
 // The size of the long soak, per unit of GROUPKIT_SOAK.
 const rebalancesPerCount, recordsPerCount = 50, 250_000
 
+// A member's goroutines vary with its connections, from about 32 before it has opened them all to peakGoroutines
+// during a fault. A run shorter than warmSoak has too few samples to tell that from growth.
+const warmSoak, peakGoroutines = 8 * time.Minute, 75
+
 // Under prolonged random faults, no record is lost, no partition has two owners, no evicted member
 // can commit, no committed offset decreases, and no member leaks goroutines or memory.
 func TestSoakLong(t *testing.T) {
@@ -58,7 +62,7 @@ func TestSoakLong(t *testing.T) {
 	cancel()
 	running.Wait()
 	for _, g := range groups {
-		g.check()
+		g.check(took)
 	}
 	rebalances, records := sum()
 	if late {
@@ -218,7 +222,7 @@ func (g *longSoak) watchCommits(ctx context.Context) {
 }
 
 // check waits until all records are committed, stops the processes, and verifies their reports.
-func (g *longSoak) check() {
+func (g *longSoak) check(took time.Duration) {
 	g.t.Helper()
 	harness.Eventually(g.t, "all records are committed", func() (bool, string) {
 		sum := harness.CommittedSum(g.t, g.c, g.group)
@@ -251,8 +255,12 @@ func (g *longSoak) check() {
 		}
 	}
 	goroutines, heap := g.tally.growth(stays)
-	if goroutines[1] > goroutines[0]+10 {
-		g.t.Errorf("process %d grew from %d to %d goroutines, want at most 10 more", stays, goroutines[0], goroutines[1])
+	limit := goroutines[0] + 10
+	if took < warmSoak {
+		limit = max(limit, peakGoroutines)
+	}
+	if goroutines[1] > limit {
+		g.t.Errorf("process %d grew from %d to %d goroutines, want at most %d", stays, goroutines[0], goroutines[1], limit)
 	}
 	if heap[1] > heap[0]+heap[0]/4+1<<20 {
 		g.t.Errorf("process %d grew from %d KB to %d KB, want at most 25%% and 1 MiB more", stays, heap[0]>>10, heap[1]>>10)
