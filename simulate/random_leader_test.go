@@ -178,7 +178,8 @@ func (l *leaderHealth) displaced(p *runProcess, why error) bool {
 	// The leader may rejoin as a follower before it learns of the conversion. If the KIP-848 member leaves before
 	// the leader's next heartbeat, the group is classic again, in a new generation.
 	_, converted := l.c.conversions()
-	if converted.After(l.ledSince) && (errors.Is(why, member.ErrSuperseded) || errors.Is(why, kerr.IllegalGeneration)) {
+	follows := errors.Is(why, member.ErrSuperseded) && time.Since(converted) < l.quiet
+	if converted.After(l.ledSince) && (follows || errors.Is(why, kerr.IllegalGeneration)) {
 		return true
 	}
 	for priority, joined := range l.joined {
