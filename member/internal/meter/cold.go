@@ -20,7 +20,7 @@ type coldStart struct {
 	interrupted      bool    // the previous cold start had not ended, so known may be too short
 	fell             bool    // the cost has fallen since the move
 	service, records float64 // since the move
-	known            Cold    // from the last cold start that has ended
+	known            Cold    // from the last cold start
 	current          Cold    // so far, while active
 }
 
