@@ -58,9 +58,16 @@ const (
 	// [Member.Health].
 	StallReport StallAction = iota
 	// StallRelease cancels the handler's context, and asks the leader to move the
-	// partition to another member. The member withdraws this request when the
-	// stalled handler returns. For the open function and Start, see
-	// [Config.StartTimeout].
+	// partition to another member. The call is retried while the partition stays.
+	// For the open function and Start, see [Config.StartTimeout].
+	//
+	// The member refuses the partition until 5 minutes after its last stalled call
+	// has returned. A later rebalance can then return the partition. If it stalls
+	// here again within an hour, the next refusal lasts twice as long, up to a day.
+	//
+	// A record that stalls every member stops moving once all of them refuse its
+	// partition. A member that keeps a stalling partition repeats its request
+	// after 10 minutes or more, and doubles that interval each time.
 	//
 	// The partition stays with this member in these cases:
 	//

@@ -26,6 +26,7 @@ type Consumer struct {
 	client *kgo.Client
 
 	buffer      *buffer.Buffer
+	refusals    *refusals
 	polls       pollGate
 	fetchErrors blocked.FetchErrors
 	limits      blocked.Limits
@@ -35,12 +36,10 @@ type Consumer struct {
 
 	mu            sync.Mutex
 	partitions    map[topicPartition]*partition
-	lingering     map[topicPartition]*worker   // of released partitions, while their handler is still running
-	refused       map[topicPartition]bool      // stalled, and offered to other members
-	paused        map[topicPartition]bool      // by the user; survives a rebalance that returns the partition
-	prepared      map[topicPartition]*opening  // warm-ups, until a worker takes them
-	live          map[topicPartition]*opening  // from before the open function until after Close
-	refusedStarts map[topicPartition]time.Time // like refused, for StartTimeout; when they were last stalled
+	lingering     map[topicPartition]*worker  // of released partitions, while their handler is still running
+	paused        map[topicPartition]bool     // by the user; survives a rebalance that returns the partition
+	prepared      map[topicPartition]*opening // warm-ups, until a worker takes them
+	live          map[topicPartition]*opening // from before the open function until after Close
 	resubscribing map[string]bool
 	reviving      map[string]bool // topics; see Run.revive
 	revived       map[string]time.Time
@@ -56,15 +55,16 @@ func New(cfg Config) *Consumer {
 	cfg.Hooks.turns.attach(cfg.Client)
 	maxBytes, _ := cfg.Hooks.sizes.Initial()
 	cfg.Hooks.fetches.SetMaxBytes(maxBytes)
-	return &Consumer{
+	co := &Consumer{
 		cfg: cfg, client: cfg.Client, buffer: buffer.New(cfg.BufferBytes),
 		limits:  blocked.Limits{StallTimeout: cfg.StallTimeout, FetchWait: kgox.Value[time.Duration](cfg.Client, kgo.FetchMaxWait)},
 		refetch: make(chan struct{}, 1), renew: make(chan struct{}, 1), assignments: make(chan assignment, 1),
 		partitions: make(map[topicPartition]*partition), lingering: make(map[topicPartition]*worker),
 		reviving: make(map[string]bool), revived: make(map[string]time.Time), prepared: make(map[topicPartition]*opening),
-		live: make(map[topicPartition]*opening), refusedStarts: make(map[topicPartition]time.Time),
-		refused: make(map[topicPartition]bool), paused: make(map[topicPartition]bool), resubscribing: make(map[string]bool),
+		live: make(map[topicPartition]*opening), paused: make(map[topicPartition]bool), resubscribing: make(map[string]bool),
 	}
+	co.refusals = newRefusals(co.owns, func(now bool) { co.cfg.RefusedChanged(now) })
+	return co
 }
 
 func (co *Consumer) emit(e events.Event) { co.cfg.Events.Emit(e) }
@@ -230,14 +230,12 @@ func (co *Consumer) Owned() []assign.TopicPartitions {
 }
 
 // Refused lists the partitions that other members should take, because of StallRelease.
-func (co *Consumer) Refused() map[string][]int32 {
+func (co *Consumer) Refused() map[string][]int32 { return co.refusals.list() }
+
+func (co *Consumer) owns(tp topicPartition) bool {
 	co.mu.Lock()
 	defer co.mu.Unlock()
-	refused := maps.Clone(co.refused)
-	for tp := range co.refusedStarts {
-		refused[tp] = true
-	}
-	return byTopic(maps.Keys(refused))
+	return co.partitions[tp] != nil
 }
 
 func byTopic(parts iter.Seq[topicPartition]) map[string][]int32 {

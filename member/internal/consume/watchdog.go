@@ -51,12 +51,9 @@ func (r *Run) watchStalls() {
 				r.stalled(l, e.Err)
 			}
 		}
+		r.consumer.refusals.update()
 	}
 }
-
-// refusalTime is how long a partition stays refused after its stalled open function or Start has returned.
-// Such a call usually returns as soon as it is canceled, which is before the partition has moved.
-const refusalTime = 5 * time.Minute
 
 // watchStarts applies Config.OnStall to stalled calls of the open function and Start, until the run ends.
 func (r *Run) watchStarts() {
@@ -72,7 +69,6 @@ func (r *Run) watchStarts() {
 		co.mu.Lock()
 		live := slices.SortedFunc(maps.Values(co.live), func(a, b *opening) int { return a.id.Compare(b.id) })
 		co.mu.Unlock()
-		var refused []topicPartition
 		for _, o := range live {
 			e := events.Event{Kind: events.Recovered, Topic: o.id.Topic, Partition: o.id.Partition}
 			recovered, stalled := o.checkStall(r.cfg.StartTimeout, r.cfg.OnStall != StallReport)
@@ -85,44 +81,38 @@ func (r *Run) watchStarts() {
 			if stalled != nil && r.cfg.OnStall == StallLeave {
 				r.cfg.Leave(e.Err)
 			} else if stalled != nil && r.cfg.OnStall == StallRelease {
-				refused = append(refused, o.id)
+				co.refusals.add(o.id, func() stallState { return co.startStallState(o.id) })
 			}
 		}
-		co.refuseStarts(refused)
+		co.refusals.update()
 	}
 }
 
-// refuseStarts asks the leader to move the given partitions, and withdraws the requests that have ended.
-func (co *Consumer) refuseStarts(stalled []topicPartition) {
+// startStallState returns the state of a partition whose open function or Start has stalled.
+func (co *Consumer) startStallState(tp topicPartition) stallState {
 	co.mu.Lock()
-	before, grew := len(co.refusedStarts), false
-	for _, tp := range stalled {
-		grew = grew || co.refusedStarts[tp].IsZero()
-		co.refusedStarts[tp] = time.Now()
-	}
-	for tp, last := range co.refusedStarts {
-		var s lifeState
-		if o := co.live[tp]; o != nil {
-			s = o.snapshot()
-		}
-		if s.stalled != nil {
-			co.refusedStarts[tp] = time.Now()
-		} else if s.stage == stageRunning || time.Since(last) >= refusalTime {
-			delete(co.refusedStarts, tp)
-		}
-	}
-	changed := grew || len(co.refusedStarts) != before
+	o := co.live[tp]
 	co.mu.Unlock()
-	if changed {
-		co.cfg.RefusedChanged(grew)
+	if o == nil {
+		return stallReturned
 	}
+	switch s := o.snapshot(); {
+	case s.stalled != nil:
+		return stallHanging
+	case s.stage == stageRunning:
+		return stallResolved
+	}
+	return stallReturned
 }
 
 // stalled applies Config.OnStall.
 func (r *Run) stalled(l *lane, cause error) {
 	switch r.cfg.OnStall {
 	case StallRelease:
-		r.consumer.refuse(l, cause)
+		if c, first := l.evict(); first {
+			c.end(cause)
+			r.consumer.refusals.add(l.of.id, l.of.handlerStallState)
+		}
 	case StallLeave:
 		c, _ := l.evict()
 		r.cfg.Leave(cause) // first, so that the handler is not called again
@@ -132,27 +122,14 @@ func (r *Run) stalled(l *lane, cause error) {
 	}
 }
 
-// refuse cancels a stalled handler, and asks the leader to move its partition.
-func (co *Consumer) refuse(l *lane, cause error) {
-	co.mu.Lock() // so that reclaim cannot come first
-	c, first := l.evict()
-	if first {
-		c.end(cause)
-		co.refused[l.of.id] = true
+// handlerStallState returns the state of a partition whose handler has stalled.
+func (p *partition) handlerStallState() stallState {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.gate.evicted > 0 {
+		return stallHanging
 	}
-	co.mu.Unlock()
-	if first {
-		co.cfg.RefusedChanged(true)
-	}
-}
-
-// reclaim withdraws the refusal once the handler has returned.
-func (co *Consumer) reclaim(p *partition) {
-	co.mu.Lock()
-	delete(co.refused, p.id)
-	co.mu.Unlock()
-	co.cfg.RefusedChanged(false)
-	p.notify()
+	return stallReturned
 }
 
 // evict prevents further calls until the one in flight, which the caller cancels, has returned. It returns

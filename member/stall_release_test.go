@@ -1,0 +1,36 @@
+package member_test
+
+import (
+	"context"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member"
+	"github.com/groupkit/groupkit/member/membertest"
+)
+
+func hangUntilCanceled(ctx context.Context, _ []*kgo.Record) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+func acceptRecords(context.Context, []*kgo.Record) error { return nil }
+
+func TestStallReleaseMovesThePartitionOfAHandlerThatHonorsItsContext(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 4)
+		cfg := member.Config{Group: "g", Topics: []string{"t"}, StallTimeout: 30 * time.Second, OnStall: member.StallRelease}
+		cfg.Logger = slog.New(slog.DiscardHandler)
+		healthy := kafka.Start(cfg, acceptRecords)
+		sick := kafka.Start(cfg, hangUntilCanceled)
+		time.Sleep(20 * time.Second)
+		kafka.ProduceRecords(&kgo.Record{Topic: "t", Partition: sick.Partitions()[0].Partition})
+		time.Sleep(80 * time.Second)
+		if n := len(healthy.Handled()); n != 1 {
+			t.Errorf("the healthy member handled %d records, want 1", n)
+		}
+	})
+}
