@@ -17,7 +17,7 @@ import (
 
 // releasedCommits each have an archive in testdata/versions, because a checkout may lack the
 // history. It holds package member and the packages that it imports, without their tests.
-var releasedCommits = []string{"153a1e2", "59eaf87", "b3276e33"}
+var releasedCommits = []string{"153a1e2", "59eaf87", "b3276e33", "55ba338f"}
 
 // statelessCommits are the releases without RunPartitions, warm-ups, JoinData and Plan.Data.
 var statelessCommits = releasedCommits[:2]

@@ -1,6 +1,6 @@
-// Package released holds the API tests of released versions, one subdirectory for each. A test uses
-// every exported name, field, tag, method and constant of its version, so it compiles and passes as
-// long as users' programs do. `go -C tools run ./released` generates it once; never edit it.
+// Package released holds the API tests of released versions. They use every exported name, field, tag,
+// method and constant, so they compile and pass as long as users' programs do.
+// `go -C tools run ./released` appends a test with the additions of each version; never edit them.
 //
 // The tests need no Kafka or Docker, and `make unit` runs them.
 package released

@@ -67,6 +67,11 @@ func TestReleasedMetricsStillExist(t *testing.T) {
 		"groupkit_load_demand":              "",
 		"groupkit_missed_records_total":     "",
 		"groupkit_ready":                    "",
+
+		// Added in 55ba338f.
+		"groupkit_handler_wait_seconds": "topic",
+		"groupkit_members_needed":       "",
+		"groupkit_scale_limited":        "reason",
 	} {
 		if got, found := labels[name]; !found || got != want {
 			t.Errorf("%s has the labels %q (found: %t), want %q", name, got, found, want)

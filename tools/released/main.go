@@ -5,25 +5,25 @@
 //
 //	go -C tools run ./released VERSION
 //
-// It writes integration/released/VERSION/api_test.go from the packages that are checked out.
+// It reads the packages that are checked out, and appends the new assertions to
+// integration/released/api_test.go.
 package main
 
 import (
 	"bytes"
 	"fmt"
 	"go/constant"
-	"go/format"
 	"go/types"
 	"log"
 	"os"
 	"path"
-	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 
 	"golang.org/x/tools/go/packages"
 )
+
+const snapshotFile = "../integration/released/api_test.go"
 
 func main() {
 	log.SetFlags(0)
@@ -34,58 +34,29 @@ func main() {
 	if err != nil || packages.PrintErrors(pkgs) > 0 {
 		log.Fatal("the packages do not load: ", err)
 	}
-	w := &writer{imports: map[string]string{"reflect": "reflect", "testing": "testing"}} // the generated tests' own imports
+	snapshot, err := os.ReadFile(snapshotFile)
+	if err != nil {
+		log.Fatal(err)
+	}
+	w := &writer{imports: importsOf(string(snapshot))}
 	for _, p := range pkgs {
 		if p.Name == "main" || strings.Contains(p.PkgPath, "/internal/") {
 			continue // no program can import it
 		}
 		w.packageOf(p.Types)
 	}
-	var out bytes.Buffer
-	fmt.Fprintf(&out, "// Code generated from the released API. DO NOT EDIT.\n\npackage released\n\nimport (\n")
-	paths := make([]string, 0, len(w.imports))
-	for p := range w.imports {
-		paths = append(paths, p)
-	}
-	slices.Sort(paths)
-	for _, p := range paths {
-		fmt.Fprintf(&out, "\t%s %q\n", w.imports[p], p)
-	}
-	fmt.Fprintf(&out, ")\n\n%s\nfunc TestConstants(t *testing.T) {\n%s}\n\nfunc TestFieldTags(t *testing.T) {\n%s}\n%s", w.body.String(), w.constants.String(), w.tags.String(), helpers)
-	source, err := format.Source(out.Bytes())
+	source, err := appendVersion(string(snapshot), os.Args[1], w.imports, w.body.String()+w.constants.String()+w.tags.String())
 	if err != nil {
-		log.Fatal("the test does not parse: ", err)
+		log.Fatal(err)
 	}
-	folder := filepath.Join("../integration/released", os.Args[1])
-	if err := os.Mkdir(folder, 0o755); err != nil {
-		log.Fatal(err) // never overwrite a recorded version
-	}
-	if err := os.WriteFile(filepath.Join(folder, "api_test.go"), source, 0o644); err != nil {
+	if err := os.WriteFile(snapshotFile, source, 0o644); err != nil {
 		log.Fatal(err)
 	}
 }
 
-const helpers = `
-func same[T comparable](t *testing.T, name string, got, want T) {
-	t.Helper()
-	if got != want {
-		t.Errorf("%s: got %v, want the released value %v", name, got, want)
-	}
-}
-
-func tagged(t *testing.T, of any, field, want string) {
-	t.Helper()
-	f, found := reflect.TypeOf(of).FieldByName(field)
-	if !found || string(f.Tag) != want {
-		t.Errorf("%T.%s: got tag %q, want the released tag %q", of, field, f.Tag, want)
-	}
-}
-`
-
 type writer struct {
 	imports               map[string]string // name by path
 	body, constants, tags bytes.Buffer
-	count                 int
 }
 
 func (w *writer) name(p *types.Package) string {
@@ -227,7 +198,7 @@ func (w *writer) typeOf(as string, o *types.TypeName) {
 	}
 }
 
-// implemented writes a user-defined type that implements the interface.
+// implemented asserts that a user's type with today's methods implements the interface.
 func (w *writer) implemented(as string, iface *types.Interface) {
 	fmt.Fprintf(&w.body, "var _ %s\n", as)
 	for m := range iface.Methods() {
@@ -238,10 +209,9 @@ func (w *writer) implemented(as string, iface *types.Interface) {
 	if !iface.IsMethodSet() || iface.NumMethods() == 0 {
 		return
 	}
-	w.count++
-	own := fmt.Sprint("implementation", w.count)
-	fmt.Fprintf(&w.body, "type %s struct{}\nvar _ %s = %s{}\n", own, as, own)
+	var methods []string
 	for m := range iface.Methods() {
-		fmt.Fprintf(&w.body, "func (%s) %s%s { panic(0) }\n", own, m.Name(), strings.TrimPrefix(w.text(m.Signature()), "func"))
+		methods = append(methods, m.Name()+strings.TrimPrefix(w.text(m.Signature()), "func"))
 	}
+	fmt.Fprintf(&w.body, "var _ %s = interface{ %s }(nil)\n", as, strings.Join(methods, "; "))
 }
