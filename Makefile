@@ -10,7 +10,7 @@ PLUGINS := plugin/otel plugin/prom
 # Modules whose code is checked.
 MODULES := . examples/stateful integration integration/browser simulate bench tools $(PLUGINS)
 
-.PHONY: help demo kafka playground test unit unit-race unit-modules simulate compare compare-balance fuzz mutate integration full predict soak lint vulncheck bench bench-deploy bench-skew bench-inspect bench-transact cost
+.PHONY: help demo kafka playground test unit unit-race unit-modules simulate compare compare-balance compat fuzz mutate integration full predict soak lint vulncheck bench bench-deploy bench-skew bench-inspect bench-transact cost
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | expand -t 14
@@ -91,6 +91,13 @@ compare: ## members compared with plain kgo loops on slow and half-broken networ
 
 compare-balance: ## AutoBalance compared with the default assignor on random workloads (4 minutes); SEED= is the first seed, SEEDS= their number
 	GOGC=400 go test $(TAGS) -count=1 -v -timeout 2h -run TestRandomWorkloadsWithRealMembers ./member/internal/autobalance -seed $(or $(SEED),1) -seeds $(or $(SEEDS),50)
+
+# The latest release.
+RELEASE := 55ba338f
+
+compat: export GOGC ?= 400
+compat: ## the latest release's tests against the current code; PKG=./member selects packages, RUN=regexp tests, WORKERS= the tests run at a time
+	@go -C tools run ./compat -release $(RELEASE) -run '$(value RUN)' $(if $(WORKERS),-workers $(WORKERS)) $(PKG)
 
 fuzz: ## random tests and fuzz targets with new inputs, FUZZTIME=10s each; ONLY=regexp selects them by name, SEED= sets the first seed
 	FUZZTIME='$(FUZZTIME)' SEED='$(SEED)' scripts/fuzz.sh

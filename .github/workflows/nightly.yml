@@ -49,6 +49,18 @@ jobs:
           seed=$((100000000 + GITHUB_RUN_NUMBER * 10000 + JOB_INDEX * 1000))
           make simulate SEED="$seed" WALKS=250 HOURS=2 TIMEOUTS="$TIMEOUTS"
 
+  compat:
+    name: Tests of the latest release
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - run: make compat
+
   mutate:
     name: Mutation testing
     runs-on: ubuntu-24.04
