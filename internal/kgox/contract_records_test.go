@@ -98,7 +98,7 @@ func TestKgoPassesTheStartOffsetForAPartitionWithoutACommit(t *testing.T) {
 	})
 }
 
-// Relied on by consume.Run.refetchTrimmed and consume.Consumer.Seek.
+// Relied on by fetch.Fetcher.rewind and fetch.Fetcher.Seek.
 func TestKgoSetOffsetsRewindsAPausedPartition(t *testing.T) {
 	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
 		produce(t, cluster, 3)
@@ -117,7 +117,7 @@ func TestKgoSetOffsetsRewindsAPausedPartition(t *testing.T) {
 	})
 }
 
-// Relied on by consume.partition.rewindInPlace.
+// Relied on by fetch.Cursor.rewindInPlace.
 func TestKgoSetOffsetsWithoutAnEpochStartsANewFetchSession(t *testing.T) {
 	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
 		produce(t, cluster, 1)
@@ -141,7 +141,7 @@ func TestKgoSetOffsetsWithoutAnEpochStartsANewFetchSession(t *testing.T) {
 	})
 }
 
-// Relied on by progress.fetchError.persists and consume.reviveAfter.
+// Relied on by blocked.fetchError.persists and fetch.reviveAfter.
 func TestKgoRepeatsAFetchErrorWithinSeconds(t *testing.T) {
 	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
 		client := groupClient(t, cluster)
@@ -159,7 +159,7 @@ func TestKgoRepeatsAFetchErrorWithinSeconds(t *testing.T) {
 	})
 }
 
-// Relied on by revive and resubscribe in package consume.
+// Relied on by revive and resubscribe in package fetch.
 func TestKgoDropsAPartitionWhoseOffsetItMayNotRead(t *testing.T) {
 	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
 		produce(t, cluster, 1)

@@ -38,7 +38,7 @@ func (l *fetchLog) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2
 	}
 }
 
-// Relied on by consume.fetchTurns.
+// Relied on by fetch.Hook.
 func TestKgoFetchesAfterAPollAndReportsWhatSetOffsetsCancels(t *testing.T) {
 	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
 		produce(t, cluster, 3)
@@ -71,7 +71,7 @@ func TestKgoFetchesAfterAPollAndReportsWhatSetOffsetsCancels(t *testing.T) {
 	})
 }
 
-// Relied on by consume.Run.wakeAssigned.
+// Relied on by fetch.Fetcher.wakeAssigned.
 func TestKgoRestartsAParkedFetchAtTheSameOffset(t *testing.T) {
 	for _, epoch := range []int32{-1, 0} {
 		contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {

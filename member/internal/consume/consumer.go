@@ -1,6 +1,7 @@
 package consume
 
 import (
+	"errors"
 	"fmt"
 	"iter"
 	"maps"
@@ -16,53 +17,49 @@ import (
 	"github.com/groupkit/groupkit/member/internal/buffer"
 	"github.com/groupkit/groupkit/member/internal/commit"
 	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/fetch"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 	"github.com/groupkit/groupkit/member/internal/lease"
 )
+
+// ErrRecreated is member.ErrRecreated.
+var ErrRecreated = errors.New("the topic was deleted, and may have been recreated")
 
 // A Consumer holds the partitions of one member.
 type Consumer struct {
 	cfg    Config
 	client *kgo.Client
 
-	buffer      *buffer.Buffer
-	refusals    *refusals
-	polls       pollGate
-	fetchErrors blocked.FetchErrors
-	limits      blocked.Limits
-	refetch     chan struct{}   // capacity 1: a trimmed partition has room again
-	renew       chan struct{}   // capacity 1: the fetch sessions have outdated limits
-	assignments chan assignment // capacity 1; see Run.wakeAssigned
+	buffer   *buffer.Buffer
+	refusals *refusals
+	fetcher  *fetch.Fetcher
+	limits   blocked.Limits
 
-	mu            sync.Mutex
-	partitions    map[topicPartition]*partition
-	lingering     map[topicPartition]*worker  // of released partitions, while their handler is still running
-	paused        map[topicPartition]bool     // by the user; survives a rebalance that returns the partition
-	prepared      map[topicPartition]*opening // warm-ups, until a worker takes them
-	live          map[topicPartition]*opening // from before the open function until after Close
-	resubscribing map[string]bool
-	reviving      map[string]bool // topics; see Run.revive
-	revived       map[string]time.Time
-	run           *Run  // nil between runs
-	pausedAll     bool  // also applies to partitions that are assigned later
-	started       bool  // a Start has succeeded
-	startErr      error // of the last opening that ended with a failure or a stall
+	mu         sync.Mutex
+	partitions map[topicPartition]*partition
+	lingering  map[topicPartition]*worker  // of released partitions, while their handler is still running
+	paused     map[topicPartition]bool     // by the user; survives a rebalance that returns the partition
+	prepared   map[topicPartition]*opening // warm-ups, until a worker takes them
+	live       map[topicPartition]*opening // from before the open function until after Close
+	run        *Run                        // nil between runs
+	pausedAll  bool                        // also applies to partitions that are assigned later
+	started    bool                        // a Start has succeeded
+	startErr   error                       // of the last opening that ended with a failure or a stall
 }
 
 // New returns a consumer without partitions.
 func New(cfg Config) *Consumer {
-	cfg.Hooks.sizes.Attach(cfg.Client)
-	cfg.Hooks.turns.attach(cfg.Client)
-	maxBytes, _ := cfg.Hooks.sizes.Initial()
-	cfg.Hooks.fetches.SetMaxBytes(maxBytes)
 	co := &Consumer{
 		cfg: cfg, client: cfg.Client, buffer: buffer.New(cfg.BufferBytes),
-		limits:  blocked.Limits{StallTimeout: cfg.StallTimeout, FetchWait: kgox.Value[time.Duration](cfg.Client, kgo.FetchMaxWait)},
-		refetch: make(chan struct{}, 1), renew: make(chan struct{}, 1), assignments: make(chan assignment, 1),
+		limits:     blocked.Limits{StallTimeout: cfg.StallTimeout, FetchWait: kgox.Value[time.Duration](cfg.Client, kgo.FetchMaxWait)},
 		partitions: make(map[topicPartition]*partition), lingering: make(map[topicPartition]*worker),
-		reviving: make(map[string]bool), revived: make(map[string]time.Time), prepared: make(map[topicPartition]*opening),
-		live: make(map[topicPartition]*opening), paused: make(map[topicPartition]bool), resubscribing: make(map[string]bool),
+		prepared: make(map[topicPartition]*opening),
+		live:     make(map[topicPartition]*opening), paused: make(map[topicPartition]bool),
 	}
+	co.fetcher = fetch.New(fetch.Config{
+		Client: cfg.Client, Hook: &cfg.Hooks.fetches, Buffer: co.buffer, Session: cfg.Session, Events: cfg.Events,
+		Recreated: co.recreated,
+	})
 	co.refusals = newRefusals(co.owns, func(now bool) { co.cfg.RefusedChanged(now) })
 	return co
 }
@@ -75,8 +72,10 @@ func (co *Consumer) Assign(added map[string][]int32) {
 	for topic, numbers := range added {
 		retries, topicID := co.cfg.Retry.Lookup(topic), co.cfg.Channel.TopicID(topic)
 		for _, number := range numbers {
-			p := newPartition(kgox.TP(topic, number), co.buffer.NewAccount(), co.refetch)
+			p := newPartition(kgox.TP(topic, number), co.buffer.NewAccount())
 			p.markers, p.retries = co.cfg.KeepMarkers, retries
+			p.replays = topic == co.cfg.Retry.ReplayTopic
+			p.stopOnGap = co.cfg.StopOnOutOfRange
 			p.offsets.setTopicID(topicID)
 			if co.cfg.Meter != nil {
 				p.meter = co.cfg.Meter.Partition(topic)
@@ -92,12 +91,14 @@ func (co *Consumer) Assign(added map[string][]int32) {
 	co.mu.Lock()
 	defer co.mu.Unlock()
 	for _, p := range parts {
-		if p.last = co.lingering[p.id]; co.paused[p.id] {
+		p.last = co.lingering[p.id]
+		if co.paused[p.id] {
 			p.gate.pause()
 		}
 		p.gate.setPausedAll(co.pausedAll)
 		delete(co.lingering, p.id)
 		co.partitions[p.id] = p
+		co.fetcher.Add(p)
 		if co.run != nil {
 			co.run.start(p)
 		}
@@ -120,7 +121,7 @@ func (co *Consumer) Revoke(revoked map[string][]int32) (emptied bool, uncommitte
 	}
 	ctx, cancel := co.drainContext()
 	defer cancel()
-	co.polls.pass()
+	co.fetcher.Flush()
 	_ = co.drain(parts, ErrRevoked) // events report abandoned handlers
 	err := co.cfg.Commits.Final(ctx, forCommit(parts))
 	if co.resolveLate(ctx, parts, true) {
@@ -147,7 +148,7 @@ func (co *Consumer) Lose(lost map[string][]int32) (uncommitted error) {
 			time.AfterFunc(co.cfg.DrainTimeout/2, c.abandon)
 		}
 	}
-	co.polls.pass()
+	co.fetcher.Flush()
 	co.cfg.Commits.Abort()
 	co.remove(parts)
 	return uncommitted
@@ -163,19 +164,19 @@ func uncommittedIn(parts []*partition, cause error) error {
 
 // remove takes partitions out of the table.
 func (co *Consumer) remove(parts []*partition) {
-	removed := make(map[string][]int32)
+	var removed []fetch.Partition
 	co.mu.Lock()
 	for _, p := range parts {
-		co.fetchErrors.Forget(p.id)
 		p.setPhase(released, ErrRevoked)
 		if w := p.worker().running(); w != nil {
 			co.lingering[p.id] = w
 		}
-		removed[p.id.Topic] = append(removed[p.id.Topic], p.id.Partition)
+		removed = append(removed, p)
 		if co.partitions[p.id] == p {
 			delete(co.partitions, p.id)
 		}
 	}
+	co.fetcher.Remove(removed...)
 	left := len(co.partitions)
 	co.buffer.Divide(left)
 	co.mu.Unlock()
@@ -183,7 +184,25 @@ func (co *Consumer) remove(parts []*partition) {
 	if left == 0 {
 		co.cfg.Session.Idle()
 	}
-	co.client.ResumeFetchPartitions(removed) // kgo would keep a pause for the next assignment
+}
+
+// recreated implements fetch.Config.Recreated.
+func (co *Consumer) recreated(topic string) (resubscribe bool) {
+	co.cfg.Starts.Recreated(topic)
+	err := fmt.Errorf("topic %q: %w", topic, ErrRecreated)
+	co.emit(events.Event{Kind: events.Recreated, Topic: topic, Err: err})
+	if co.cfg.StopOnRecreated {
+		co.Stop(err)
+		return false
+	}
+	for _, p := range co.list() {
+		if p.id.Topic == topic {
+			p.mu.Lock()
+			p.offsets.markDeleted() // kgo rejects its commits only until it has purged the topic
+			p.mu.Unlock()
+		}
+	}
+	return true
 }
 
 // find returns those of the named partitions that the consumer has.

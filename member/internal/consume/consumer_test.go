@@ -142,13 +142,12 @@ func TestADrainCancelsAndThenAbandonsAHandler(t *testing.T) {
 	}
 }
 
-func TestEachRunStopsOnceForARecreatedTopic(t *testing.T) {
+func TestRecreatedTopicStopsEachRun(t *testing.T) {
 	withConsumer(t, Options{StopOnRecreated: true}, func(t *testing.T, f *fixture) {
 		f.p.gate.paused = true
 		for n := range 2 {
 			r := f.start(t, succeed)
-			r.recreated("t")
-			r.recreated("t") // for another of its partitions
+			f.recreated("t")
 			if err, got := r.finish(), len(f.eventsOf(events.Recreated)); !errors.Is(err, ErrRecreated) || got != n+1 {
 				t.Errorf("got %v and %d events in total, want ErrRecreated and %d", err, got, n+1)
 			}

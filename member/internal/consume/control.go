@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
@@ -90,7 +88,7 @@ func (co *Consumer) Resume(topic string, number int32) bool {
 	p.mu.Lock()
 	stopped := p.gate.resume()
 	if stopped {
-		p.fetch.setPaused(false)
+		p.fetch.SetPaused(false)
 	}
 	if stopped || was {
 		p.resumeStallTimerLocked()
@@ -98,7 +96,7 @@ func (co *Consumer) Resume(topic string, number int32) bool {
 	p.mu.Unlock()
 	co.mu.Unlock()
 	if stopped {
-		co.resumeFetching(p)
+		co.fetcher.Resume(p)
 	}
 	if stopped || was {
 		p.notify()
@@ -112,11 +110,9 @@ func (co *Consumer) stopPartition(p *partition, cause error) {
 	defer co.mu.Unlock()
 	p.mu.Lock()
 	p.gate.stop(cause)
-	p.fetch.setPaused(true)
+	p.fetch.SetPaused(true)
 	p.mu.Unlock()
-	if co.partitions[p.id] == p {
-		co.client.PauseFetchPartitions(map[string][]int32{p.id.Topic: {p.id.Partition}})
-	}
+	co.fetcher.Pause(p)
 }
 
 // Seek implements member.Member.Seek.
@@ -136,12 +132,7 @@ func (co *Consumer) Seek(topic string, number int32, offset int64) error {
 
 // seek repositions a partition and kgo, and returns false if the partition is being revoked.
 func (co *Consumer) seek(p *partition, offset int64) (moved bool) {
-	co.polls.between(func() {
-		if moved = p.moveTo(offset); moved {
-			co.resumeFetching(p) // first, or kgo's next fetch may lack the partition
-			co.client.SetOffsets(map[string]map[int32]kgo.EpochOffset{p.id.Topic: {p.id.Partition: {Epoch: -1, Offset: offset}}})
-		}
-	})
+	moved = co.fetcher.Seek(p, offset, p.moveTo)
 	if moved {
 		co.cfg.Commits.Notify()
 	}
@@ -157,7 +148,7 @@ func (p *partition) moveTo(offset int64) bool {
 	}
 	p.dropLocked()
 	p.seeks.seek(offset)
-	p.fetch.seek(offset, p.gate.stopped != nil)
+	p.fetch.MoveTo(offset, p.gate.stopped != nil)
 	p.offsets.seek(offset)
 	p.gate.setOutOfRange(nil)
 	for l := range p.lanesLocked() {

@@ -49,20 +49,6 @@ func (p *partition) isOutOfRange() error {
 	return p.gate.outOfRange
 }
 
-// findGap returns the event for offsets that are missing between the previous poll and this one.
-func (p *partition) findGap(polled *kgo.FetchPartition, stop bool) (e events.Event, found bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.phase != open || p.gate.outOfRange != nil {
-		return events.Event{}, false
-	}
-	gap, found := p.fetch.follow(polled)
-	if !found {
-		return events.Event{}, false
-	}
-	return p.reportGapLocked(gap, stop), true
-}
-
 // checkEmptied handles a log that was emptied before the expected offset was fetched. kgo continues at its
 // new start, and reports nothing until a record arrives.
 func (r *Run) checkEmptied(ctx context.Context, p *partition, expected int64, log kgox.Log) {
@@ -83,14 +69,14 @@ func (r *Run) checkEmptied(ctx context.Context, p *partition, expected int64, lo
 func (p *partition) emptied(expected int64, log kgox.Log, next int64, stop bool) (e events.Event, found bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.phase != open || p.fetch.expected != expected || p.gate.outOfRange != nil {
+	if p.phase != open || p.fetch.Next() != expected || p.gate.outOfRange != nil {
 		return events.Event{}, false
 	}
 	if !stop {
-		if p.fetch.skipTo(next); next >= 0 {
+		if p.fetch.SkipTo(next); next >= 0 {
 			p.offsets.moveTo(kgo.EpochOffset{Epoch: -1, Offset: next})
 		}
-		p.fetch.raiseEnd(log.End)
+		p.fetch.RaiseEnd(log.End)
 	}
 	g := start.GapTo(log, expected)
 	if g.Next = next; g.Deleted && next > expected {

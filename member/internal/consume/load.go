@@ -19,7 +19,7 @@ func InheritLoad(p commit.Partition, metadata string) { p.(*partition).meter.Inh
 // meterArrivalsLocked passes the partition's totals to its meter.
 func (p *partition) meterArrivalsLocked(now time.Time) {
 	if p.meter != nil {
-		p.meter.Arrived(now, meter.Arrivals{End: p.fetch.highest, Polled: p.polled, Kept: p.kept})
+		p.meter.Arrived(now, meter.Arrivals{End: p.fetch.End(), Polled: p.polled, Kept: p.kept})
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/buffer"
+	"github.com/groupkit/groupkit/member/internal/fetch"
 	"github.com/groupkit/groupkit/member/internal/meter"
 	"github.com/groupkit/groupkit/member/internal/retry"
 	"github.com/groupkit/groupkit/member/internal/xsync"
@@ -33,6 +34,9 @@ type partition struct {
 	arrivals retry.Arrivals // with retries; used only by the poll loop
 	markers  bool           // the handler also gets transaction markers
 
+	replays   bool // this is the replay topic
+	stopOnGap bool // Options.StopOnOutOfRange
+
 	wake chan struct{} // capacity 1: the worker has something to check
 	over chan struct{} // closed when the phase is no longer open
 
@@ -50,7 +54,7 @@ type partition struct {
 	// These parts have no lock of their own, and change only through their methods.
 	queue   recordQueue
 	keys    *window // nil without ByKey
-	fetch   fetchState
+	fetch   fetch.Cursor
 	offsets offsetTracker
 	gate    gate
 	drain   drainStatus
@@ -61,10 +65,10 @@ type partition struct {
 	polled, kept int64            // records, and those of them that are for the handler
 }
 
-func newPartition(id topicPartition, memory buffer.Account, refetch chan<- struct{}) *partition {
+func newPartition(id topicPartition, memory buffer.Account) *partition {
 	p := &partition{
 		id: id, wake: make(chan struct{}, 1), over: make(chan struct{}),
-		queue: recordQueue{memory: memory}, fetch: newFetchState(refetch), offsets: newOffsetTracker(), drain: newDrainStatus(), seeks: newSeekState(),
+		queue: recordQueue{memory: memory}, fetch: fetch.NewCursor(), offsets: newOffsetTracker(), drain: newDrainStatus(), seeks: newSeekState(),
 	}
 	p.lane.of = p
 	return p

@@ -1,7 +1,6 @@
 package consume
 
 import (
-	"cmp"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -77,12 +76,4 @@ func (p *partition) hasUncommittedRecords() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.phase != released && p.isUncommittedLocked() && p.positionLocked().Offset != p.offsets.start
-}
-
-// fetchedFrom notes the topic ID of polled records, and returns false if the partition belongs to another.
-func (p *partition) fetchedFrom(topicID [16]byte) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.offsets.setTopicID(cmp.Or(p.offsets.topicID, topicID))
-	return topicID == p.offsets.topicID || topicID == [16]byte{}
 }

@@ -19,8 +19,8 @@ func (p *partition) add(polled kgo.FetchPartition, from *buffer.Response) (pause
 	if p.phase != open || p.gate.outOfRange != nil {
 		return false
 	}
-	p.fetch.setEnd(polled.HighWatermark)
-	if len(polled.Records) == 0 || p.fetch.isTrimmed() {
+	p.fetch.SetEnd(polled.HighWatermark)
+	if len(polled.Records) == 0 || p.fetch.IsTrimmed() {
 		return false
 	}
 	p.offsets.setUnknown(false)
@@ -44,10 +44,10 @@ func (p *partition) add(polled kgo.FetchPartition, from *buffer.Response) (pause
 	if room := p.queue.memory.Room(); bytes > room && !from.MayOvershoot(blocked) {
 		if keep, size := buffer.PrefixOver(records, room); keep < len(records) {
 			records, bytes, next = records[:keep], size, after(records[keep-1])
-			p.fetch.trim(next)
+			p.fetch.Trim(next)
 		}
 	}
-	if from.Crowded() || blocked || p.retries != nil || p.fetch.isTrimmed() {
+	if from.Crowded() || blocked || p.retries != nil || p.fetch.IsTrimmed() {
 		records, from = buffer.Copy(records), nil
 	}
 	if p.queue.isEmpty() {
@@ -55,7 +55,7 @@ func (p *partition) add(polled kgo.FetchPartition, from *buffer.Response) (pause
 	}
 	p.queue.push(records, next, bytes, from)
 	p.notify()
-	return (p.fetch.isTrimmed() || p.queue.memory.IsFull(blocked)) && p.fetch.setPaused(true)
+	return (p.fetch.IsTrimmed() || p.queue.memory.IsFull(blocked)) && p.fetch.SetPaused(true)
 }
 
 // isBlockedLocked reports whether the partition's records wait for the user.
@@ -104,7 +104,7 @@ func (p *partition) next(limits batching) []*kgo.Record {
 		if !p.drain.offer(partial) {
 			return nil
 		}
-	} else if due := p.queue.oldest().queued.Add(limits.wait); partial && !p.fetch.paused && time.Now().Before(due) {
+	} else if due := p.queue.oldest().queued.Add(limits.wait); partial && !p.fetch.IsPaused() && time.Now().Before(due) {
 		p.queue.waitUntil(due)
 		return nil
 	}
@@ -174,5 +174,5 @@ func (p *partition) handled(n int) (resume bool) {
 
 // resumeLocked ends a pause of fetching if there is room again, and reports whether it did.
 func (p *partition) resumeLocked() bool {
-	return p.fetch.paused && p.gate.stopped == nil && p.queue.memory.MayResume(p.isBlockedLocked(), len(p.queue.batches) == 1 && p.keys == nil) && p.fetch.setPaused(false)
+	return p.fetch.IsPaused() && p.gate.stopped == nil && p.queue.memory.MayResume(p.isBlockedLocked(), len(p.queue.batches) == 1 && p.keys == nil) && p.fetch.SetPaused(false)
 }

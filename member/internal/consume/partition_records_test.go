@@ -33,7 +33,7 @@ type buffered struct {
 
 func newQueue(size int64) buffered {
 	b := buffer.New(size)
-	return buffered{newPartition(kgox.TP("t", 0), b.NewAccount(), nil), b, size}
+	return buffered{newPartition(kgox.TP("t", 0), b.NewAccount()), b, size}
 }
 
 func (q buffered) push(f kgo.FetchPartition) (pause bool) { return q.add(f, q.buffer.NewResponse()) }

@@ -84,15 +84,15 @@ func (co *Consumer) sample(p *partition) (e events.Event, query *endQuery) {
 	}
 	p.meterArrivalsLocked(now)
 	if p.watched.NeedsEnd(now) {
-		query = &endQuery{partition: p, at: now, next: p.fetch.expected, idle: p.isIdleLocked(), unplaced: p.handledUpToLocked() < 0}
+		query = &endQuery{partition: p, at: now, next: p.fetch.Next(), idle: p.isIdleLocked(), unplaced: p.handledUpToLocked() < 0}
 	}
 	return events.Event{Kind: p.watched.Announce(now, v), Topic: p.id.Topic, Partition: p.id.Partition, Reason: string(v.Blocker), Err: v.Err}, query
 }
 
 // fetchFacts returns the facts about a partition that its own lock does not guard.
 func (co *Consumer) fetchFacts(p *partition, running bool) blocked.Facts {
-	f := blocked.Facts{Active: running, FetchErr: co.fetchErrors.Err(p.id), LastFetch: co.fetchErrors.Last(p.id)}
-	co.cfg.Hooks.fetches.Fill(&f)
+	f := co.fetcher.Facts(p.id)
+	f.Active = running
 	return f
 }
 
@@ -107,7 +107,7 @@ func (p *partition) judgeLocked(now time.Time, f blocked.Facts, limits blocked.L
 	}
 	f.Active = f.Active && p.phase == open
 	f.Paused, f.Stopped, f.Stage = p.gate.isPaused(), p.gate.err(), w.stage
-	f.Next, f.End, f.Queued = p.fetch.expected, p.fetch.highest, !p.queue.isEmpty() || !p.keys.isEmpty()
+	f.Next, f.End, f.Queued = p.fetch.Next(), p.fetch.End(), !p.queue.isEmpty() || !p.keys.isEmpty()
 	f.Handler, f.Commit = w.failure.Setback, w.commitFailure
 	f.LastFailure = w.failure.last
 	if p.isStartingLocked() {
@@ -159,7 +159,7 @@ func (p *partition) handledUpToLocked() int64 {
 	case !p.queue.isEmpty():
 		return p.queue.oldest().records[0].Offset
 	}
-	return p.fetch.expected
+	return p.fetch.Next()
 }
 
 // noteRetry records that the lane is about to retry the records of a failure.
@@ -195,7 +195,7 @@ func (p *partition) isFailingLocked() bool {
 
 // isIdleLocked reports whether the partition is being fetched from a known offset, and has nothing queued.
 func (p *partition) isIdleLocked() bool {
-	return p.phase == open && p.queue.isEmpty() && p.keys.isEmpty() && p.fetch.isFollowing() && p.gate.outOfRange == nil
+	return p.phase == open && p.queue.isEmpty() && p.keys.isEmpty() && p.fetch.IsFollowing() && p.gate.outOfRange == nil
 }
 
 // setStage records how far a partition is from its first fetch.

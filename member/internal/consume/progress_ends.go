@@ -90,10 +90,10 @@ func (q *endQuery) apply(result blocked.Listing, end int64) {
 	p := q.partition
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.fetch.expected != q.next {
+	if p.fetch.Next() != q.next {
 		return
 	}
 	if p.watched.SetListing(result); result.Answered {
-		p.fetch.setEnd(end)
+		p.fetch.SetEnd(end)
 	}
 }

@@ -2,7 +2,6 @@ package consume
 
 import (
 	"context"
-	"errors"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -135,19 +134,5 @@ func TestThePassedRangeBeginsAfterTheLastRecord(t *testing.T) {
 		f.p.moveTo(20)
 		f.p.passLocked(at(21))
 		want(20, 21)
-	})
-}
-
-func TestRecordsOfAnotherTopicIDAreNotQueued(t *testing.T) {
-	withConsumer(t, Options{StopOnRecreated: true}, func(t *testing.T, f *fixture) {
-		f.p.gate.pause()
-		f.p.offsets.setTopicID([16]byte{1})
-		r := f.start(t, succeed)
-		r.dispatch(kgo.Fetches{{Topics: []kgo.FetchTopic{{Topic: "t", TopicID: [16]byte{2}, Partitions: []kgo.FetchPartition{polled(2, 5)}}}}}, func() {})
-		queued := f.p.queue.count()
-		r.Stop(nil)
-		if err := r.finish(); !errors.Is(err, ErrRecreated) || queued != 2 {
-			t.Errorf("got %v and %d queued records, want ErrRecreated and the 2 old ones", err, queued)
-		}
 	})
 }

@@ -45,7 +45,7 @@ func (p *partition) status(facts blocked.Facts, limits blocked.Limits) Status {
 	defer p.mu.Unlock()
 	v := p.judgeLocked(time.Now(), facts, limits)
 	s := Status{
-		Topic: p.id.Topic, Partition: p.id.Partition, Committed: p.offsets.committed.Offset, HighWatermark: p.fetch.highest,
+		Topic: p.id.Topic, Partition: p.id.Partition, Committed: p.offsets.committed.Offset, HighWatermark: p.fetch.End(),
 		Position: p.positionLocked().Offset, Stopped: p.gate.err(), Paused: p.gate.isPaused(),
 		Blocked: v.Blocker, BlockedSince: v.Since, Err: v.Err, FetchErr: facts.FetchErr,
 	}

@@ -1,4 +1,4 @@
-package consume
+package fetch
 
 import (
 	"context"
@@ -16,7 +16,7 @@ import (
 
 const (
 	// pollAllowance is how long a response may wait to be polled. A rewind would discard it.
-	pollAllowance = refetchInterval / 2
+	pollAllowance = rewindInterval / 2
 
 	// turnFactor scales the duration of a dial or fetch that brought nothing, to the time that the next dial
 	// gets, or to the time for which rewinds do not wait for the broker.
@@ -24,7 +24,7 @@ const (
 )
 
 // fetchTurns is the kgo hook that lets each broker complete a fetch between two rewinds. A rewind cancels the
-// dials and fetches of all brokers, so a broker that needs longer than refetchInterval would never deliver.
+// dials and fetches of all brokers, so a broker that needs longer than rewindInterval would never deliver.
 type fetchTurns struct {
 	mu      sync.Mutex
 	maxWait time.Duration // kgo.FetchMaxWait
@@ -114,9 +114,9 @@ func (t *fetchTurns) OnBrokerE2E(broker kgo.BrokerMetadata, key int16, e2e kgo.B
 	})
 }
 
-// isIdle reports whether a fetch outlasted refetchInterval only because the user raised kgo.FetchMaxWait.
+// isIdle reports whether a fetch outlasted rewindInterval only because the user raised kgo.FetchMaxWait.
 func (t *fetchTurns) isIdle(took time.Duration) bool {
-	return t.maxWait >= refetchInterval && took >= t.maxWait && took < t.maxWait+refetchInterval/2
+	return t.maxWait >= rewindInterval && took >= t.maxWait && took < t.maxWait+rewindInterval/2
 }
 
 // await returns once every broker has had its turn, or after two fetch timeouts. It returns false if halted

@@ -1,4 +1,4 @@
-package consume_test
+package fetch_test
 
 import (
 	"context"
@@ -97,7 +97,8 @@ func TestNoRecordWaitsForAParkedFetch(t *testing.T) {
 
 				time.Sleep(parked)
 				fetches.Store(0)
-				if time.Sleep(10 * parked); fetches.Load() > 10 {
+				time.Sleep(10 * parked)
+				if fetches.Load() > 10 {
 					t.Errorf("the idle member sent %d fetches in ten fetch waits, want 10", fetches.Load())
 				}
 			})

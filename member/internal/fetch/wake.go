@@ -1,4 +1,4 @@
-package consume
+package fetch
 
 import (
 	"context"
@@ -96,45 +96,51 @@ func (f *parkedFetches) worthCanceling(leader int32, assigned time.Time, maxWait
 // An assignment is the new partitions of a rebalance whose start is known to be in the log.
 type assignment struct {
 	at     time.Time
-	starts map[*partition]kgo.EpochOffset
+	starts map[Partition]kgo.EpochOffset
 }
 
-// wakeAssigned has kgo fetch newly assigned partitions at once.
-func (r *Run) wakeAssigned() {
-	co := r.consumer
+// wakeAssigned serves the calls of Wake.
+func (f *Fetcher) wakeAssigned(halted <-chan struct{}) {
 	for {
 		select {
-		case a := <-co.assignments:
+		case a := <-f.assignments:
 			for check := range wakeChecks {
-				select {
-				case <-time.After(wakeDelay << max(check-1, 0)):
-				case <-r.halted:
+				if !sleep(wakeDelay<<max(check-1, 0), halted) {
 					return
 				}
-				if co.heldUp(a) != nil { // only then is a poll interrupted
-					co.polls.between(func() {
-						if ready := co.heldUp(a); ready != nil {
-							a.at = time.Now() // later fetches have the partitions
-							kgox.RestartFetches(co.client, ready)
-						}
-					})
-				}
+				f.restartIfDelayed(&a)
 			}
-		case <-r.halted:
+		case <-halted:
 			return
 		}
 	}
 }
 
-// heldUp returns the partitions that kgo can fetch at once, or nil if none of them waits for a parked fetch.
-func (co *Consumer) heldUp(a assignment) map[topicPartition]kgo.EpochOffset {
-	ready, waits := make(map[topicPartition]kgo.EpochOffset), false
-	for p, start := range a.starts {
-		// With an older epoch, kgo has to check for truncation first.
-		if leader, epoch, _ := co.client.PartitionLeader(p.id.Topic, p.id.Partition); (start.Epoch < 0 || start.Epoch == epoch) && p.awaitsFirstRecord(start.Offset) {
-			ready[p.id] = start
-			waits = waits || co.cfg.Hooks.parked.worthCanceling(leader, a.at, co.limits.FetchWait)
+func (f *Fetcher) restartIfDelayed(a *assignment) {
+	if f.delayed(a) == nil { // so that no poll is interrupted in vain
+		return
+	}
+	f.polls.between(func() {
+		if ready := f.delayed(a); ready != nil {
+			a.at = time.Now() // later fetches have the partitions
+			kgox.RestartFetches(f.cfg.Client, ready)
 		}
+	})
+}
+
+// delayed returns the partitions that kgo can fetch at once, or nil if none of them waits for a parked fetch.
+func (f *Fetcher) delayed(a *assignment) map[kgox.TopicPartition]kgo.EpochOffset {
+	ready := make(map[kgox.TopicPartition]kgo.EpochOffset)
+	waits := false
+	for p, start := range a.starts {
+		tp := p.ID()
+		leader, epoch, _ := f.cfg.Client.PartitionLeader(tp.Topic, tp.Partition)
+		checksTruncation := start.Epoch >= 0 && start.Epoch != epoch // kgo does, before its first fetch
+		if checksTruncation || !awaitsFirstRecord(p, start.Offset) {
+			continue
+		}
+		ready[tp] = start
+		waits = waits || f.cfg.Hook.parked.worthCanceling(leader, a.at, f.maxWait)
 	}
 	if !waits {
 		return nil
@@ -143,8 +149,7 @@ func (co *Consumer) heldUp(a assignment) map[topicPartition]kgo.EpochOffset {
 }
 
 // awaitsFirstRecord reports whether kgo is still at the offset where the partition started.
-func (p *partition) awaitsFirstRecord(offset int64) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.phase == open && p.polled == 0 && p.seeks.count == 0 && p.gate.outOfRange == nil && p.fetch.isFollowing() && p.fetch.expected == offset
+func awaitsFirstRecord(p Partition, offset int64) bool {
+	cursor, state := snapshot(p)
+	return state.Open && state.AtStart && cursor.IsFollowing() && cursor.Next() == offset
 }

@@ -1,4 +1,4 @@
-package consume
+package fetch
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 )
 
 // Broker 0 leads the new partition.
-func TestAFetchIsCanceledOnlyIfReconnectingIsFaster(t *testing.T) {
+func TestWakeCancelsAFetchOnlyIfReconnectingIsFaster(t *testing.T) {
 	const ms, maxWait, none, failed = time.Millisecond, 500 * time.Millisecond, -1, -2
 	type broker struct{ connect, inFlight time.Duration }
 	for name, c := range map[string]struct {
@@ -37,7 +37,8 @@ func TestAFetchIsCanceledOnlyIfReconnectingIsFaster(t *testing.T) {
 				node := kgo.BrokerMetadata{NodeID: int32(id)}
 				f.OnBrokerConnect(node, b.connect, nil, nil)
 				time.AfterFunc(time.Second-max(b.inFlight, ms), func() {
-					if f.OnBrokerWrite(node, int16(kmsg.Fetch), 0, 0, 0, nil); b.inFlight < 0 {
+					f.OnBrokerWrite(node, int16(kmsg.Fetch), 0, 0, 0, nil)
+					if b.inFlight < 0 {
 						f.OnBrokerE2E(node, int16(kmsg.Fetch), kgo.BrokerE2E{ReadErr: map[time.Duration]error{none: context.Canceled, failed: net.ErrClosed}[b.inFlight]})
 					}
 				})
@@ -51,28 +52,28 @@ func TestAFetchIsCanceledOnlyIfReconnectingIsFaster(t *testing.T) {
 }
 
 // Otherwise the wake-up would move kgo back over records, or away from a seek.
-func TestOnlyAPartitionAtItsStartIsWoken(t *testing.T) {
+func TestWakeOnlyAPartitionAtItsStart(t *testing.T) {
 	for name, c := range map[string]struct {
-		change func(*partition)
+		change func(*fakePartition)
 		want   bool
 	}{
-		"new":            {func(*partition) {}, true},
-		"polled":         {func(p *partition) { p.polled = 1 }, false},
-		"moved and back": {func(p *partition) { p.seeks.count++ }, false},
-		"another offset": {func(p *partition) { p.fetch.expect(6) }, false},
-		"paused":         {func(p *partition) { p.fetch.setPaused(true) }, false},
-		"released":       {func(p *partition) { p.phase = released }, false},
+		"new":             {func(*fakePartition) {}, true},
+		"polled or moved": {func(p *fakePartition) { p.state.AtStart = false }, false},
+		"another offset":  {func(p *fakePartition) { p.cursor.Expect(6) }, false},
+		"paused":          {func(p *fakePartition) { p.cursor.SetPaused(true) }, false},
+		"released":        {func(p *fakePartition) { p.state.Open = false }, false},
 	} {
-		p := &partition{phase: open, fetch: newFetchState(nil)}
-		p.fetch.expect(5)
-		if c.change(p); p.awaitsFirstRecord(5) != c.want {
-			t.Errorf("%s: got %t, want %t", name, !c.want, c.want)
+		p := &fakePartition{cursor: NewCursor(), state: State{Open: true, AtStart: true}}
+		p.cursor.Expect(5)
+		c.change(p)
+		if got := awaitsFirstRecord(p, 5); got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
 		}
 	}
 }
 
 // kgo may send the restarted fetch on the connection that it is closing, within one tick of the clock.
-func TestAFetchThatFailsAsItIsRestartedIsRestartedAgain(t *testing.T) {
+func TestWakeIsRepeatedIfTheRestartedFetchFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var f parkedFetches
 		f.OnBrokerConnect(kgo.BrokerMetadata{}, time.Millisecond, nil, nil)

@@ -1,4 +1,4 @@
-package consume
+package fetch
 
 import (
 	"testing"
@@ -9,18 +9,19 @@ import (
 )
 
 // fetchingAt10 returns the state of a partition that expects offset 10 of a log that ends at 20.
-func fetchingAt10() (f *fetchState, refetch chan struct{}) {
+func fetchingAt10() (f *Cursor, refetch chan struct{}) {
 	refetch = make(chan struct{}, 1)
-	f = new(newFetchState(refetch))
-	f.expect(10)
-	f.setEnd(20)
+	f = new(NewCursor())
+	f.rewinds = refetch
+	f.Expect(10)
+	f.SetEnd(20)
 	return f, refetch
 }
 
-func trimmed(f *fetchState) { f.trim(kgo.EpochOffset{Offset: 10}) }
-func rewound(f *fetchState) { trimmed(f); f.takeTrim() }
+func trimmed(f *Cursor) { f.Trim(kgo.EpochOffset{Offset: 10}) }
+func rewound(f *Cursor) { trimmed(f); f.takeTrim() }
 
-func TestMissingOffsetsAreReportedOnlyIfRecordsWereLost(t *testing.T) {
+func TestCursorReportsMissingOffsetsOnlyIfRecordsWereLost(t *testing.T) {
 	poll := func(logStart, from, to, end int64) kgo.FetchPartition {
 		p := polled(from, to)
 		p.LogStartOffset, p.HighWatermark = logStart, end
@@ -30,7 +31,7 @@ func TestMissingOffsetsAreReportedOnlyIfRecordsWereLost(t *testing.T) {
 		return kgo.FetchPartition{Err: &kgo.ErrDataLoss{ConsumedTo: 15, ResetTo: to}}
 	}
 	for name, c := range map[string]struct {
-		before   func(*fetchState)
+		before   func(*Cursor)
 		polled   kgo.FetchPartition
 		gap      start.Gap
 		expected int64
@@ -42,10 +43,10 @@ func TestMissingOffsetsAreReportedOnlyIfRecordsWereLost(t *testing.T) {
 		"deleted after the fetch":  {polled: poll(12, 10, 15, 20), expected: 15},
 		"fetched again":            {polled: poll(0, 8, 10, 10), expected: 10},
 		"a stale high watermark":   {polled: poll(0, 10, 12, 9), expected: 12},
-		"unknown start":            {before: func(f *fetchState) { *f = newFetchState(nil) }, polled: poll(13, 13, 15, 20), expected: 15},
+		"unknown start":            {before: func(f *Cursor) { *f = NewCursor() }, polled: poll(13, 13, 15, 20), expected: 15},
 		"dropped until the rewind": {before: trimmed, polled: poll(13, 13, 15, 20), expected: 10},
 		"deleted":                  {polled: poll(13, 14, 15, 20), gap: start.Gap{From: 10, Records: 3, Next: 14, Deleted: true}, expected: 15},
-		"deleted from offset 0":    {before: func(f *fetchState) { f.expect(0) }, polled: poll(3, 3, 5, 20), gap: start.Gap{Records: 3, Next: 3, Deleted: true}, expected: 5},
+		"deleted from offset 0":    {before: func(f *Cursor) { f.Expect(0) }, polled: poll(3, 3, 5, 20), gap: start.Gap{Records: 3, Next: 3, Deleted: true}, expected: 5},
 		"deleted after a rewind":   {before: rewound, polled: poll(13, 13, 15, 20), gap: start.Gap{From: 10, Records: 3, Next: 13, Deleted: true}, expected: 15},
 		"kgo skipped to the end":   {before: rewound, polled: poll(13, 19, 20, 20), gap: start.Gap{From: 10, Records: 3, Next: 13, Deleted: true}, expected: 13, rewinds: true},
 		"the log is shorter":       {polled: poll(0, 0, 4, 6), gap: start.Gap{From: 6, Records: 4}, expected: 4},
@@ -58,37 +59,38 @@ func TestMissingOffsetsAreReportedOnlyIfRecordsWereLost(t *testing.T) {
 		if c.before != nil {
 			c.before(f)
 		}
-		gap, found := f.follow(&c.polled)
-		if gap.Cause = nil; gap != c.gap || found != (c.gap != start.Gap{}) {
+		gap, found := f.Follow(&c.polled)
+		gap.Cause = nil
+		if gap != c.gap || found != (c.gap != start.Gap{}) {
 			t.Errorf("%s: got the gap %+v (%t), want %+v", name, gap, found, c.gap)
 		}
-		if rewinds := len(refetch) > 0; f.expected != c.expected || rewinds != c.rewinds || rewinds && *f.takeTrim() != (kgo.EpochOffset{Epoch: -1, Offset: c.expected}) {
+		if rewinds := len(refetch) > 0; f.expected != c.expected || rewinds != c.rewinds || (rewinds && *f.takeTrim() != kgo.EpochOffset{Epoch: -1, Offset: c.expected}) {
 			t.Errorf("%s: got next offset %d and rewind %t, want %d and %t", name, f.expected, rewinds, c.expected, c.rewinds)
 		}
 	}
 }
 
-func TestWhenAPartitionIsFetchedOrRewound(t *testing.T) {
+func TestCursorIsFetchedOrRewound(t *testing.T) {
 	for name, c := range map[string]struct {
-		change             func(*fetchState)
+		change             func(*Cursor)
 		following, inPlace bool
 		rewindTo           int64 // or 0
 	}{
-		"a backlog":                {func(*fetchState) {}, true, true, 0},
-		"at the end":               {func(f *fetchState) { f.setEnd(10) }, true, false, 0},
-		"at offset 0":              {func(f *fetchState) { f.expect(0) }, true, true, 0},
-		"an older end":             {func(f *fetchState) { f.raiseEnd(10) }, true, true, 0},
-		"new":                      {func(f *fetchState) { *f = newFetchState(nil) }, false, false, 0},
-		"paused":                   {func(f *fetchState) { f.setPaused(true) }, false, true, 0},
+		"a backlog":                {func(*Cursor) {}, true, true, 0},
+		"at the end":               {func(f *Cursor) { f.SetEnd(10) }, true, false, 0},
+		"at offset 0":              {func(f *Cursor) { f.Expect(0) }, true, true, 0},
+		"an older end":             {func(f *Cursor) { f.RaiseEnd(10) }, true, true, 0},
+		"new":                      {func(f *Cursor) { *f = NewCursor() }, false, false, 0},
+		"paused":                   {func(f *Cursor) { f.SetPaused(true) }, false, true, 0},
 		"trimmed":                  {trimmed, false, false, 10},
 		"rewound":                  {rewound, true, false, 0},
-		"records since the rewind": {func(f *fetchState) { rewound(f); f.follow(new(polled(10, 11))) }, true, true, 0},
-		"a seek after a trim":      {func(f *fetchState) { rewound(f); trimmed(f); f.setPaused(true); f.seek(3, false) }, true, true, 0},
-		"a seek while stopped":     {func(f *fetchState) { f.seek(3, true) }, false, true, 0},
-		"emptied":                  {func(f *fetchState) { f.skipTo(20) }, true, false, 0},
-		"emptied after a rewind":   {func(f *fetchState) { rewound(f); f.skipTo(20) }, false, false, 20},
-		"emptied to offset 0":      {func(f *fetchState) { rewound(f); f.skipTo(0) }, false, false, 0},
-		"emptied to an unknown":    {func(f *fetchState) { rewound(f); f.skipTo(-1) }, false, false, 0},
+		"records since the rewind": {func(f *Cursor) { rewound(f); f.Follow(new(polled(10, 11))) }, true, true, 0},
+		"a seek after a trim":      {func(f *Cursor) { rewound(f); trimmed(f); f.SetPaused(true); f.MoveTo(3, false) }, true, true, 0},
+		"a seek while stopped":     {func(f *Cursor) { f.MoveTo(3, true) }, false, true, 0},
+		"emptied":                  {func(f *Cursor) { f.SkipTo(20) }, true, false, 0},
+		"emptied after a rewind":   {func(f *Cursor) { rewound(f); f.SkipTo(20) }, false, false, 20},
+		"emptied to offset 0":      {func(f *Cursor) { rewound(f); f.SkipTo(0) }, false, false, 0},
+		"emptied to an unknown":    {func(f *Cursor) { rewound(f); f.SkipTo(-1) }, false, false, 0},
 	} {
 		f, _ := fetchingAt10()
 		c.change(f)
@@ -97,7 +99,7 @@ func TestWhenAPartitionIsFetchedOrRewound(t *testing.T) {
 		if at := other.takeTrim(); at != nil {
 			rewindTo = at.Offset
 		}
-		if following, inPlace := f.isFollowing(), f.rewindInPlace(); following != c.following || inPlace != c.inPlace || rewindTo != c.rewindTo {
+		if following, inPlace := f.IsFollowing(), f.rewindInPlace(); following != c.following || inPlace != c.inPlace || rewindTo != c.rewindTo {
 			t.Errorf("%s: got following %t, in place %t and a rewind to %d; want %t, %t and %d", name, following, inPlace, rewindTo, c.following, c.inPlace, c.rewindTo)
 		}
 		if want := (kgo.EpochOffset{Epoch: -1, Offset: expected}); c.inPlace && *f.takeTrim() != want {
@@ -107,10 +109,10 @@ func TestWhenAPartitionIsFetchedOrRewound(t *testing.T) {
 }
 
 // kgo is told about each change once.
-func TestSetPausedReportsChanges(t *testing.T) {
-	f := newFetchState(nil)
+func TestCursorReportsPauseChanges(t *testing.T) {
+	f := NewCursor()
 	for i, c := range []struct{ paused, changed bool }{{false, false}, {true, true}, {true, false}, {false, true}} {
-		if got := f.setPaused(c.paused); got != c.changed {
+		if got := f.SetPaused(c.paused); got != c.changed {
 			t.Errorf("step %d: got changed %t, want %t", i, got, c.changed)
 		}
 	}

@@ -1,4 +1,4 @@
-package consume_test
+package fetch_test
 
 import (
 	"cmp"

@@ -1,0 +1,60 @@
+package consume
+
+import (
+	"cmp"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member/internal/blocked"
+	"github.com/groupkit/groupkit/member/internal/buffer"
+	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/fetch"
+	"github.com/groupkit/groupkit/member/internal/retry"
+)
+
+// Verify implements fetch.Partition.
+func (p *partition) Verify(polled *kgo.FetchPartition, topicID [16]byte) (e events.Event, found bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(polled.Records) > 0 && topicID != [16]byte{} {
+		p.offsets.setTopicID(cmp.Or(p.offsets.topicID, topicID))
+		if topicID != p.offsets.topicID { // the partition was assigned with outdated metadata
+			polled.Records = nil
+			polled.Err = kerr.UnknownTopicID
+		}
+	}
+	if p.phase != open || p.gate.outOfRange != nil {
+		return events.Event{}, false
+	}
+	gap, found := p.fetch.Follow(polled)
+	if !found {
+		return events.Event{}, false
+	}
+	return p.reportGapLocked(gap, p.stopOnGap), true
+}
+
+// Enqueue implements fetch.Partition.
+func (p *partition) Enqueue(polled *kgo.FetchPartition, from *buffer.Response) (pause bool) {
+	if p.replays {
+		retry.RestoreReplayed(polled.Records)
+	}
+	if p.retries != nil {
+		p.retries.Restore(polled, &p.arrivals)
+	}
+	return p.add(*polled, from)
+}
+
+// WithCursor implements fetch.Partition.
+func (p *partition) WithCursor(f func(*fetch.Cursor, fetch.State)) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	unresolved := p.offsets.unresolved
+	f(&p.fetch, fetch.State{
+		Open:          p.phase == open,
+		Queued:        !p.queue.isEmpty(),
+		AtStart:       p.polled == 0 && p.seeks.count == 0 && p.gate.outOfRange == nil,
+		OffsetUnread:  p.watched.stage == blocked.AwaitingOffset,
+		CommitMissing: unresolved != nil && unresolved.offset == kgo.NewOffset().AtCommitted(),
+	})
+}

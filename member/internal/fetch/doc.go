@@ -1,0 +1,18 @@
+// Package fetch moves records from kgo into the queues of partitions. It knows nothing of handlers, and
+// is the only code that polls the client, pauses or resumes partitions, or sets their offsets.
+//
+//	PollFetches ─► Partition.Verify ─► Partition.Enqueue ─► full: pause until Fetcher.Resume
+//	                                                    └─► trimmed: pause, and then rewind
+//
+// A [Fetcher] lives as long as the client, and a [Poller] for one run of the member. Each partition holds
+// a [Cursor], which says where kgo fetches it.
+//
+// Offsets are set only between two polls, when all polled records are queued. That cancels the fetches
+// from all brokers, so apart from a seek it happens in only two cases:
+//
+//   - A rewind fetches trimmed records again, once every broker had time to complete a fetch.
+//   - A wake-up ends a fetch that delays a newly assigned partition, if reconnecting is faster.
+//
+// Locks are taken in this order: the poll gate, error recovery, the Fetcher, a partition. None is held during
+// an event. The locks of the [Hook] are taken last.
+package fetch

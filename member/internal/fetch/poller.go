@@ -1,0 +1,87 @@
+package fetch
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/groupkit/groupkit/member/internal/buffer"
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+// A Poller polls for one run of a member. A Fetcher has one at a time.
+type Poller struct {
+	fetcher  *Fetcher
+	ctx      context.Context
+	halted   <-chan struct{}
+	recovery *recovery
+	helpers  sync.WaitGroup
+}
+
+// NewPoller returns a poller that stops when halted is closed. ctx is for its polls and requests.
+func (f *Fetcher) NewPoller(ctx context.Context, halted <-chan struct{}) *Poller {
+	return &Poller{fetcher: f, ctx: ctx, halted: halted, recovery: newRecovery(ctx, f, halted)}
+}
+
+// Poll queues fetched records until the poller is halted or the client is closed. It waits for room in the
+// buffer only briefly; partitions whose queue is full are paused.
+func (p *Poller) Poll() (clientClosed bool) {
+	f := p.fetcher
+	p.startHelpers()
+	defer f.polls.close()
+	var last buffer.Load
+	for {
+		ctx := f.polls.next(p.ctx)
+		if f.cfg.Hook.sizes.IsFull(last) && !xsync.Closed(p.halted) {
+			f.cfg.Buffer.AwaitRoom(ctx, last)
+		}
+		if xsync.Closed(p.halted) {
+			f.polls.queued()
+			return false
+		}
+		fetches := f.cfg.Client.PollFetches(ctx)
+		if fetches.IsClientClosed() {
+			f.polls.queued()
+			return true
+		}
+		result := f.dispatch(fetches)
+		f.polls.queued()
+
+		last = result.load
+		for _, e := range result.events {
+			f.cfg.Events.Emit(e)
+		}
+		for _, e := range result.failures {
+			p.recovery.fetchFailed(e)
+		}
+	}
+}
+
+func (p *Poller) startHelpers() {
+	f := p.fetcher
+	for _, topic := range f.errors.Topics() { // left by an earlier poller
+		p.recovery.startRevive(topic)
+	}
+	p.helpers.Go(func() { f.rewindTrimmed(p.halted) })
+	p.helpers.Go(func() { f.wakeAssigned(p.halted) })
+	p.helpers.Go(func() {
+		<-p.halted
+		f.polls.interrupt()
+	})
+}
+
+// Wait waits for the goroutines of a halted poller. They may be waiting for a revocation.
+func (p *Poller) Wait() {
+	p.helpers.Wait()
+	p.recovery.helpers.Wait()
+}
+
+// sleep waits for d, and returns false if halted is closed first.
+func sleep(d time.Duration, halted <-chan struct{}) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-halted:
+		return false
+	}
+}

@@ -1,0 +1,67 @@
+package fetch
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// rewindInterval is the least time between two rewinds, each of which cancels kgo's fetches.
+// A slow broker extends it; see fetchTurns.
+const rewindInterval = time.Second
+
+// rewindTrimmed rewinds the trimmed partitions whenever one of them has room again. Any rewind also starts
+// new fetch sessions, which kgo has no other call for.
+func (f *Fetcher) rewindTrimmed(halted <-chan struct{}) {
+	for {
+		renew := false
+		select {
+		case <-f.rewinds:
+		case <-f.renewals:
+			renew = true
+		case <-halted:
+			return
+		}
+		if !f.cfg.Hook.turns.await(halted) {
+			return
+		}
+		f.polls.between(func() { f.rewind(renew) })
+		if !sleep(rewindInterval, halted) {
+			return
+		}
+	}
+}
+
+// rewind moves kgo to the first dropped record of each trimmed partition. If renew is true, it also rewinds
+// one partition in place.
+func (f *Fetcher) rewind(renew bool) {
+	var trimmed []Partition
+	offsets := make(map[string]map[int32]kgo.EpochOffset)
+	for _, p := range f.list() {
+		var at *kgo.EpochOffset
+		p.WithCursor(func(c *Cursor, s State) {
+			if !s.Open {
+				return
+			}
+			if renew && s.Queued {
+				renew = !c.rewindInPlace()
+			}
+			at = c.takeTrim()
+		})
+		if at == nil {
+			continue
+		}
+		tp := p.ID()
+		if offsets[tp.Topic] == nil {
+			offsets[tp.Topic] = make(map[int32]kgo.EpochOffset)
+		}
+		offsets[tp.Topic][tp.Partition] = *at
+		trimmed = append(trimmed, p)
+	}
+	if len(trimmed) == 0 {
+		return
+	}
+	f.Resume(trimmed...) // first, or kgo's next fetch may lack them
+	f.cfg.Hook.turns.restart()
+	f.cfg.Client.SetOffsets(offsets)
+}
