@@ -141,7 +141,7 @@ func TestKgoSetOffsetsWithoutAnEpochStartsANewFetchSession(t *testing.T) {
 	})
 }
 
-// Relied on by blocked.fetchError.persists and fetch.reviveAfter.
+// Relied on by fetch.fetchError.persists and fetch.reviveAfter.
 func TestKgoRepeatsAFetchErrorWithinSeconds(t *testing.T) {
 	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
 		client := groupClient(t, cluster)

@@ -3,6 +3,4 @@
 //
 // A [Tracker] applies the rule to samples of one partition's [Facts], and names the
 // [Blocker]. It does no I/O and reads no clock, and its owner provides the locking.
-// [FetchErrors] and [FetchWatch] collect the facts that kgo reports only in passing;
-// they are safe for concurrent use.
 package blocked

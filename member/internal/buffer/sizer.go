@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
 )
@@ -29,8 +28,6 @@ const (
 // A Sizer adapts the limits of fetch requests, unless the user set them. Fetches grow while
 // handlers keep up, because large ones cost the broker least. Once handlers fall behind, less of each
 // partition is requested, so that the buffer feeds more partitions in parallel.
-//
-// It is a hook of the client.
 type Sizer struct {
 	mu                       sync.Mutex
 	update                   func(total, partition int32)
@@ -59,7 +56,7 @@ func (s *Sizer) Options(bufferBytes int64, user []kgo.Opt) []kgo.Opt {
 			total, s.setsPartition = max(total, kgox.ValueOf[int32](opt, kgo.FetchMaxPartitionBytes)), false
 		}
 	}
-	return []kgo.Opt{kgo.FetchMaxBytes(total), kgo.WithHooks(s)}
+	return []kgo.Opt{kgo.FetchMaxBytes(total)}
 }
 
 // Attach reads the limits from the client that was created with Options.
@@ -73,11 +70,8 @@ func (s *Sizer) Attach(client *kgo.Client) {
 	s.setsTotal = s.setsTotal && kgox.Value[int32](client, kgo.BrokerMaxReadBytes) >= 2*maxFetchBytes
 }
 
-// OnBrokerRead implements kgo.HookBrokerRead.
-func (s *Sizer) OnBrokerRead(_ kgo.BrokerMetadata, key int16, bytes int, _, took time.Duration, err error) {
-	if key != int16(kmsg.Fetch) {
-		return
-	}
+// ObserveResponse records the read of a fetch response.
+func (s *Sizer) ObserveResponse(bytes int, took time.Duration, err error) {
 	s.read.Add(int64(bytes))
 	s.slow.Store(took >= slowFetch)
 	if err != nil && took >= slowFetch { // no poll follows a fetch that times out
@@ -87,9 +81,9 @@ func (s *Sizer) OnBrokerRead(_ kgo.BrokerMetadata, key int16, bytes int, _, took
 	}
 }
 
-// OnFetchBatchRead implements kgo.HookFetchBatchRead.
-func (s *Sizer) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, _ int32, batch kgo.FetchBatchMetrics) {
-	if size := int64(batch.CompressedBytes); size > s.largestBatch.Load() {
+// ObserveBatch records the compressed size of a fetched batch.
+func (s *Sizer) ObserveBatch(bytes int) {
+	if size := int64(bytes); size > s.largestBatch.Load() {
 		s.largestBatch.Store(size) // a race between brokers only makes the estimate smaller
 	}
 }

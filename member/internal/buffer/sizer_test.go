@@ -5,9 +5,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestFetchSizesFollowTheLoad(t *testing.T) {
@@ -41,7 +38,7 @@ func TestFetchSizesFollowTheLoad(t *testing.T) {
 func TestAFetchThatTimesOutResetsTheSizes(t *testing.T) {
 	var got fetchSizes
 	s := Sizer{initial: fetchSizes{8, 1}, current: fetchSizes{32, 1}, update: func(total, partition int32) { got = fetchSizes{total, partition} }}
-	s.OnBrokerRead(kgo.BrokerMetadata{}, int16(kmsg.Fetch), 20, 0, 10*time.Second, os.ErrDeadlineExceeded)
+	s.ObserveResponse(20, 10*time.Second, os.ErrDeadlineExceeded)
 	if got != s.initial {
 		t.Errorf("got the sizes %+v, want %+v", got, s.initial)
 	}

@@ -96,7 +96,7 @@ func New(cfg Config) *Channel {
 		offset: rand.N(1 << 16), // so that the members of a group do not all use the same brokers
 		lines:  make(map[lineKey]*line), topicIDs: make(map[string][16]byte),
 	}
-	c.watched.conns = connWatch{unused: make(map[int32]net.Conn), conns: make(map[connKey]net.Conn), fetches: make(map[int32]*fetchWatch)}
+	c.watched.conns = connWatch{unused: make(map[int32]net.Conn), conns: make(map[connKey]net.Conn)}
 	c.coordinator.changed, c.coordinator.change = context.WithCancel(context.Background())
 	return c
 }
@@ -150,6 +150,15 @@ func (c *Channel) Client() *kgo.Client {
 
 // Settings returns the group's settings.
 func (c *Channel) Settings() kgox.Settings { return c.settings }
+
+// Periodically calls check as often as the channel checks its own requests, until the client is closed.
+func (c *Channel) Periodically(check func()) {
+	c.spawn(func() {
+		for xsync.Sleep(c.client.Context(), c.period) {
+			check()
+		}
+	})
+}
 
 // spawn runs f on a goroutine, unless the client is closed.
 func (c *Channel) spawn(f func()) bool {

@@ -14,7 +14,7 @@
 // The connections use the client's dialer, TLS, SASL, client ID, logger and broker hooks.
 //
 // A Channel also watches kgo's group requests. It moves kgo off a coordinator that hangs and has been
-// replaced, and makes kgo repeat an overdue group request or fetch on a new connection.
+// replaced, and makes kgo repeat an overdue group request on a new connection.
 //
 // All methods are safe for concurrent use. The goroutines end when the client is closed.
 package channel

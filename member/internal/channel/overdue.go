@@ -32,8 +32,6 @@ type connWatch struct {
 	written time.Time
 	repeats int
 	probed  bool
-
-	fetches map[int32]*fetchWatch // by broker
 }
 
 // A connKey names one of kgo's connections.
@@ -53,6 +51,14 @@ func connOf(broker int32, key kmsg.Key) (_ connKey, ok bool) {
 		return connKey{broker, kmsg.Heartbeat}, true
 	}
 	return connKey{}, false
+}
+
+// FetchConn returns the connection on which kgo fetches from a broker, or nil.
+func (c *Channel) FetchConn(broker int32) net.Conn {
+	w := &c.watched
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.conns.conns[connKey{broker, kmsg.Fetch}]
 }
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.
@@ -93,13 +99,6 @@ func (w *groupWatch) written(to kgo.BrokerMetadata, key kmsg.Key) {
 	if kgox.IsMembershipRequest(key) {
 		j.key, j.conn, j.written, j.probed = key, j.conns[on], time.Now(), false
 	}
-	if key == kmsg.Fetch {
-		if j.fetches[broker] == nil {
-			j.fetches[broker] = new(fetchWatch)
-		}
-		f := j.fetches[broker]
-		f.to, f.conn, f.written = to, j.conns[on], time.Now()
-	}
 }
 
 func (w *groupWatch) finished(broker int32, key kmsg.Key, err error) {
@@ -107,9 +106,6 @@ func (w *groupWatch) finished(broker int32, key kmsg.Key, err error) {
 	defer w.mu.Unlock()
 	if err == nil && w.hung.ID == broker { // it is only slow
 		w.hung = Broker{}
-	}
-	if f := w.conns.fetches[broker]; f != nil && key == kmsg.Fetch {
-		f.conn = nil
 	}
 	if j := &w.conns; key == j.key && j.conn != nil { // it was not interrupted
 		j.conn, j.repeats = nil, 0

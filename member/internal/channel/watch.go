@@ -141,7 +141,6 @@ func (c *Channel) watch() {
 		c.watched.update(func(now *groupRequests) { g = *now })
 		c.update(func(now *coordinator) { co = *now })
 		c.repeatOverdue(co)
-		c.checkFetches()
 
 		// Hooks do not see a request that waits for a connection, so long silence counts too.
 		silent := time.Since(g.statusAt)

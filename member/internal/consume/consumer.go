@@ -57,7 +57,7 @@ func New(cfg Config) *Consumer {
 		live:     make(map[topicPartition]*opening), paused: make(map[topicPartition]bool),
 	}
 	co.fetcher = fetch.New(fetch.Config{
-		Client: cfg.Client, Hook: &cfg.Hooks.fetches, Buffer: co.buffer, Session: cfg.Session, Events: cfg.Events,
+		Client: cfg.Client, Channel: cfg.Channel, Hook: &cfg.Hooks.fetches, Buffer: co.buffer, Session: cfg.Session, Events: cfg.Events,
 		Recreated: co.recreated,
 	})
 	co.refusals = newRefusals(co.owns, func(now bool) { co.cfg.RefusedChanged(now) })

@@ -13,6 +13,7 @@ import (
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/blocked"
 	"github.com/groupkit/groupkit/member/internal/buffer"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
@@ -48,6 +49,7 @@ type Session interface {
 // Config connects a Fetcher to the other components.
 type Config struct {
 	Client  *kgo.Client
+	Channel *channel.Channel
 	Hook    *Hook // which the client was created with
 	Buffer  *buffer.Buffer
 	Session Session
@@ -60,10 +62,9 @@ type Config struct {
 
 // A Fetcher controls which partitions kgo fetches, and from where. It is safe for concurrent use.
 type Fetcher struct {
-	cfg     Config
-	maxWait time.Duration // kgo.FetchMaxWait
-	polls   pollGate
-	errors  blocked.FetchErrors
+	cfg    Config
+	polls  pollGate
+	errors errorLog
 
 	rewinds     chan struct{}   // capacity 1: a trimmed partition has room again
 	renewals    chan struct{}   // capacity 1: the fetch sessions have outdated limits
@@ -76,9 +77,9 @@ type Fetcher struct {
 // New returns a fetcher without partitions.
 func New(cfg Config) *Fetcher {
 	cfg.Hook.attach(cfg.Client)
+	cfg.Channel.Periodically(func() { repeatDropped(cfg.Hook, cfg.Channel) })
 	return &Fetcher{
 		cfg:         cfg,
-		maxWait:     kgox.Value[time.Duration](cfg.Client, kgo.FetchMaxWait),
 		rewinds:     make(chan struct{}, 1),
 		renewals:    make(chan struct{}, 1),
 		assignments: make(chan assignment, 1),
@@ -164,8 +165,9 @@ func (f *Fetcher) Flush() { f.polls.between(func() {}) }
 
 // Facts returns the facts about a partition's fetches.
 func (f *Fetcher) Facts(tp kgox.TopicPartition) blocked.Facts {
-	facts := blocked.Facts{FetchErr: f.errors.Err(tp), LastFetch: f.errors.Last(tp)}
-	f.cfg.Hook.fetches.Fill(&facts)
+	facts := f.cfg.Hook.facts()
+	facts.FetchErr = f.errors.Err(tp)
+	facts.LastFetch = f.errors.Last(tp)
 	return facts
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/internal/testutil/leaktest"
 	"github.com/groupkit/groupkit/member/internal/buffer"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
 )
 
@@ -52,8 +53,9 @@ func (p *fakePartition) Enqueue(polled *kgo.FetchPartition, _ *buffer.Response) 
 
 func withFetcher(t *testing.T, test func(*testing.T, *Fetcher, *fakePartition)) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		client := kafkatest.NewCluster(t, kfake.NumBrokers(1)).NewClient(t)
 		f := New(Config{
-			Client: kafkatest.NewCluster(t, kfake.NumBrokers(1)).NewClient(t), Hook: new(Hook), Buffer: buffer.New(1 << 20),
+			Client: client, Channel: channel.For(client, kgox.Settings{}), Hook: new(Hook), Buffer: buffer.New(1 << 20),
 			Events: events.New(events.Config{Logger: slog.New(slog.DiscardHandler)}),
 		})
 		p := &fakePartition{cursor: NewCursor(), state: State{Open: true}}

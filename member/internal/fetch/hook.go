@@ -1,18 +1,36 @@
 package fetch
 
 import (
-	"github.com/twmb/franz-go/pkg/kgo"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/blocked"
 	"github.com/groupkit/groupkit/member/internal/buffer"
+	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
-// A Hook observes the client's fetches. It has to exist before the client. The zero value is ready to use.
+// A Hook is the kgo hook that follows the client's fetches. Pass it to kgo.WithHooks. The zero value is ready to use.
 type Hook struct {
-	sizes   buffer.Sizer
-	fetches blocked.FetchWatch
-	turns   fetchTurns
-	parked  parkedFetches
+	sizes buffer.Sizer
+
+	// Set by attach, with mu held.
+	maxWait  time.Duration // kgo.FetchMaxWait
+	maxBytes int32         // kgo.FetchMaxBytes
+	timeout  time.Duration // a little after kgo's for a fetch, so that the hook sees the failure
+	changed  chan struct{} // capacity 1: a broker was updated
+
+	mu        sync.Mutex
+	brokers   map[int32]*broker
+	failure   blocked.Setback // the last fetch without a response, which kgo retries without reporting it
+	saturated time.Time       // when a response last took much of maxBytes
 }
 
 // Defaults returns the options to put before the user's.
@@ -20,12 +38,136 @@ func (h *Hook) Defaults(bufferBytes int64, user []kgo.Opt) []kgo.Opt {
 	return h.sizes.Options(bufferBytes, user)
 }
 
-// Opt installs the hook.
-func (h *Hook) Opt() kgo.Opt { return kgo.WithHooks(&h.fetches, &h.turns, &h.parked) }
-
+// attach reads the limits of the client that has the hook.
 func (h *Hook) attach(client *kgo.Client) {
 	h.sizes.Attach(client)
-	h.turns.attach(client)
-	maxBytes, _ := h.sizes.Initial()
-	h.fetches.SetMaxBytes(maxBytes)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.maxWait = kgox.Value[time.Duration](client, kgo.FetchMaxWait)
+	h.maxBytes, _ = h.sizes.Initial()
+	h.timeout = h.maxWait + kgox.Value[time.Duration](client, kgo.RequestTimeoutOverhead) + pollAllowance
+	h.changed = make(chan struct{}, 1)
+}
+
+// update calls change with the lock held.
+func (h *Hook) update(node int32, change func(b *broker, now time.Time)) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.brokers == nil {
+		h.brokers = make(map[int32]*broker)
+	}
+	if h.brokers[node] == nil {
+		h.brokers[node] = new(broker)
+	}
+	change(h.brokers[node], time.Now())
+	xsync.Signal(h.changed)
+}
+
+// OnBrokerConnect implements kgo.HookBrokerConnect.
+func (h *Hook) OnBrokerConnect(to kgo.BrokerMetadata, took time.Duration, _ net.Conn, err error) {
+	h.update(to.NodeID, func(b *broker, now time.Time) { b.dialed(now, took, err) })
+}
+
+// OnBrokerWrite implements kgo.HookBrokerWrite.
+func (h *Hook) OnBrokerWrite(to kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
+	if kmsg.Key(key) != kmsg.Fetch || err != nil {
+		return
+	}
+	h.update(to.NodeID, func(b *broker, now time.Time) {
+		b.metadata = to
+		b.fetchSent(now, h.timeout)
+	})
+}
+
+// OnBrokerRead implements kgo.HookBrokerRead.
+func (h *Hook) OnBrokerRead(_ kgo.BrokerMetadata, key int16, bytes int, _, took time.Duration, err error) {
+	if kmsg.Key(key) == kmsg.Fetch {
+		h.sizes.ObserveResponse(bytes, took, err)
+	}
+}
+
+// OnFetchBatchRead implements kgo.HookFetchBatchRead.
+func (h *Hook) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, _ int32, batch kgo.FetchBatchMetrics) {
+	h.sizes.ObserveBatch(batch.CompressedBytes)
+}
+
+// OnBrokerE2E implements kgo.HookBrokerE2E.
+func (h *Hook) OnBrokerE2E(to kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
+	switch kmsg.Key(key) {
+	case kmsg.Fetch:
+		h.fetchEnded(to.NodeID, e2e)
+	case kmsg.OffsetForLeaderEpoch:
+		h.update(to.NodeID, func(b *broker, now time.Time) { b.validated = now })
+	}
+}
+
+func (h *Hook) fetchEnded(node int32, e2e kgo.BrokerE2E) {
+	h.update(node, func(b *broker, now time.Time) {
+		switch err := e2e.Err(); {
+		case errors.Is(err, context.Canceled):
+			b.fetchCanceled()
+		case err != nil:
+			b.fetchFailed(now, e2e.DurationE2E())
+			h.failure = blocked.Setback{Err: fmt.Errorf("broker %d: %w", node, err), At: now}
+		default:
+			b.fetchSucceeded(now, e2e.DurationE2E(), h.maxWait)
+			if e2e.BytesRead >= int(h.maxBytes)/2 {
+				h.saturated = now
+			}
+		}
+	})
+}
+
+// facts returns the facts that concern all partitions.
+func (h *Hook) facts() blocked.Facts {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return blocked.Facts{LastWire: h.failure, Saturated: h.saturated}
+}
+
+// snapshot returns a copy of each broker's state.
+func (h *Hook) snapshot() map[int32]broker {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	brokers := make(map[int32]broker, len(h.brokers))
+	for node, b := range h.brokers {
+		brokers[node] = *b
+	}
+	return brokers
+}
+
+// awaitHolds returns once no broker holds back a rewind, or after two fetch timeouts. It returns false if halted
+// is closed first.
+func (h *Hook) awaitHolds(halted <-chan struct{}) bool {
+	limit := time.After(2 * h.timeout)
+	for left := h.rewindDelay(); left > 0; left = h.rewindDelay() {
+		select {
+		case <-h.changed:
+		case <-time.After(left):
+		case <-limit:
+			return true
+		case <-halted:
+			return false
+		}
+	}
+	return true
+}
+
+func (h *Hook) rewindDelay() (longest time.Duration) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	now := time.Now()
+	for _, b := range h.brokers {
+		longest = max(longest, b.rewindDelay(now))
+	}
+	return longest
+}
+
+// resetHolds is called just before a rewind.
+func (h *Hook) resetHolds() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, b := range h.brokers {
+		b.hold = rewindHold{}
+	}
 }

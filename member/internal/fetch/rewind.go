@@ -7,7 +7,7 @@ import (
 )
 
 // rewindInterval is the least time between two rewinds, each of which cancels kgo's fetches.
-// A slow broker extends it; see fetchTurns.
+// A slow broker extends it; see rewindHold.
 const rewindInterval = time.Second
 
 // rewindTrimmed rewinds the trimmed partitions whenever one of them has room again. Any rewind also starts
@@ -22,7 +22,7 @@ func (f *Fetcher) rewindTrimmed(halted <-chan struct{}) {
 		case <-halted:
 			return
 		}
-		if !f.cfg.Hook.turns.await(halted) {
+		if !f.cfg.Hook.awaitHolds(halted) {
 			return
 		}
 		f.polls.between(func() { f.rewind(renew) })
@@ -62,6 +62,6 @@ func (f *Fetcher) rewind(renew bool) {
 		return
 	}
 	f.Resume(trimmed...) // first, or kgo's next fetch may lack them
-	f.cfg.Hook.turns.restart()
+	f.cfg.Hook.resetHolds()
 	f.cfg.Client.SetOffsets(offsets)
 }

@@ -1,14 +1,9 @@
 package fetch
 
 import (
-	"context"
-	"errors"
-	"net"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
 )
@@ -22,75 +17,31 @@ const (
 	// wakeChecks are made 1, 2, 4 and 8 wakeDelays after the assignment. kgo may start a partition late, or send
 	// the next fetch on the connection that it is closing, and then back off.
 	wakeChecks = 4
+	// wakeGain is how many times faster than waiting a reconnect has to be.
+	wakeGain = 4
 )
-
-// parkedFetches is the kgo hook that follows the fetches in flight. Its maps are by broker.
-type parkedFetches struct {
-	mu        sync.Mutex
-	sent      map[int32]time.Time
-	validated map[int32]time.Time     // kgo's last truncation check, which precedes a partition's first fetch
-	failed    map[int32]time.Time     // the last fetch, unless it succeeded or was canceled
-	connect   map[int32]time.Duration // the last dial and handshake
-}
-
-// OnBrokerConnect implements kgo.HookBrokerConnect.
-func (f *parkedFetches) OnBrokerConnect(broker kgo.BrokerMetadata, took time.Duration, _ net.Conn, err error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.connect == nil {
-		f.sent, f.validated = make(map[int32]time.Time), make(map[int32]time.Time)
-		f.failed, f.connect = make(map[int32]time.Time), make(map[int32]time.Duration)
-	}
-	if err == nil {
-		f.connect[broker.NodeID] = took
-	}
-}
-
-// OnBrokerWrite implements kgo.HookBrokerWrite.
-func (f *parkedFetches) OnBrokerWrite(broker kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
-	if key == int16(kmsg.Fetch) && err == nil {
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		f.sent[broker.NodeID] = time.Now()
-		delete(f.failed, broker.NodeID)
-	}
-}
-
-// OnBrokerE2E implements kgo.HookBrokerE2E.
-func (f *parkedFetches) OnBrokerE2E(broker kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
-	switch kmsg.Key(key) {
-	case kmsg.Fetch:
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		delete(f.sent, broker.NodeID)
-		if err := e2e.Err(); err != nil && !errors.Is(err, context.Canceled) {
-			f.failed[broker.NodeID] = time.Now()
-		}
-	case kmsg.OffsetForLeaderEpoch:
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		f.validated[broker.NodeID] = time.Now()
-	}
-}
 
 // worthCanceling reports whether the leader's fetch has failed since a partition was assigned, or may lack the
 // partition and be held much longer than reconnecting takes. kgo cancels all fetches, so none in flight may be slow.
-func (f *parkedFetches) worthCanceling(leader int32, assigned time.Time, maxWait time.Duration) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	sent, inFlight := f.sent[leader]
-	if failed := f.failed[leader]; !failed.Before(assigned) {
-		sent = failed
-	} else if !inFlight || sent.After(assigned) && sent.After(f.validated[leader]) {
+func worthCanceling(brokers map[int32]broker, node int32, assigned time.Time, maxWait time.Duration) bool {
+	leader := brokers[node]
+	hasPartition := leader.sent.After(assigned) && leader.sent.After(leader.validated)
+	var left time.Duration
+	switch {
+	case !leader.failed.Before(assigned):
+		left = maxWait - time.Since(leader.failed)
+	case leader.isFetching() && !hasPartition:
+		left = maxWait - time.Since(leader.sent)
+	default:
 		return false
 	}
-	left := maxWait - time.Since(sent)
-	for broker, sent := range f.sent {
-		if time.Since(sent) > maxWait || turnFactor*f.connect[broker] > left {
+	for _, b := range brokers {
+		slow := time.Since(b.sent) > maxWait || wakeGain*b.connect > left
+		if b.isFetching() && slow {
 			return false
 		}
 	}
-	return turnFactor*f.connect[leader] <= left // after a failure, it has no fetch in flight
+	return wakeGain*leader.connect <= left // after a failure, it has no fetch in flight
 }
 
 // An assignment is the new partitions of a rebalance whose start is known to be in the log.
@@ -131,6 +82,7 @@ func (f *Fetcher) restartIfDelayed(a *assignment) {
 // delayed returns the partitions that kgo can fetch at once, or nil if none of them waits for a parked fetch.
 func (f *Fetcher) delayed(a *assignment) map[kgox.TopicPartition]kgo.EpochOffset {
 	ready := make(map[kgox.TopicPartition]kgo.EpochOffset)
+	brokers := f.cfg.Hook.snapshot()
 	waits := false
 	for p, start := range a.starts {
 		tp := p.ID()
@@ -140,7 +92,7 @@ func (f *Fetcher) delayed(a *assignment) map[kgox.TopicPartition]kgo.EpochOffset
 			continue
 		}
 		ready[tp] = start
-		waits = waits || f.cfg.Hook.parked.worthCanceling(leader, a.at, f.maxWait)
+		waits = waits || worthCanceling(brokers, leader, a.at, f.cfg.Hook.maxWait)
 	}
 	if !waits {
 		return nil

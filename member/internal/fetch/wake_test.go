@@ -32,7 +32,7 @@ func TestWakeCancelsAFetchOnlyIfReconnectingIsFaster(t *testing.T) {
 		"a slow broker without a fetch":  {[]broker{{5 * ms, 100 * ms}, {150 * ms, none}}, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			var f parkedFetches
+			var f Hook
 			for id, b := range c.brokers {
 				node := kgo.BrokerMetadata{NodeID: int32(id)}
 				f.OnBrokerConnect(node, b.connect, nil, nil)
@@ -44,7 +44,7 @@ func TestWakeCancelsAFetchOnlyIfReconnectingIsFaster(t *testing.T) {
 				})
 			}
 			time.Sleep(time.Second)
-			if got := f.worthCanceling(0, time.Now().Add(-wakeDelay), maxWait); got != c.want {
+			if got := worthCanceling(f.snapshot(), 0, time.Now().Add(-wakeDelay), maxWait); got != c.want {
 				t.Errorf("%s: got %t, want %t", name, got, c.want)
 			}
 		})
@@ -75,10 +75,10 @@ func TestWakeOnlyAPartitionAtItsStart(t *testing.T) {
 // kgo may send the restarted fetch on the connection that it is closing, within one tick of the clock.
 func TestWakeIsRepeatedIfTheRestartedFetchFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var f parkedFetches
+		var f Hook
 		f.OnBrokerConnect(kgo.BrokerMetadata{}, time.Millisecond, nil, nil)
 		f.OnBrokerE2E(kgo.BrokerMetadata{}, int16(kmsg.Fetch), kgo.BrokerE2E{WriteErr: io.EOF})
-		if !f.worthCanceling(0, time.Now(), time.Second) {
+		if !worthCanceling(f.snapshot(), 0, time.Now(), time.Second) {
 			t.Error("got no restart, want one instead of kgo's backoff")
 		}
 	})

@@ -1,7 +1,6 @@
-package blocked
+package fetch
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"sync"
@@ -9,10 +8,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/blocked"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
@@ -23,9 +21,9 @@ const errorLifetime = 15 * time.Second
 // errForgotten stands for an error that was forgotten meanwhile.
 var errForgotten = errors.New("the partition was released")
 
-// FetchErrors tracks the partitions that cannot be fetched. Partition -1 stands for a whole topic. The
+// An errorLog tracks the partitions that cannot be fetched. Partition -1 stands for a whole topic. The
 // zero value is ready to use.
-type FetchErrors struct {
+type errorLog struct {
 	any atomic.Bool // so that a poll without errors takes no lock
 
 	mu     sync.Mutex
@@ -48,12 +46,12 @@ func (t *fetchError) persists(now time.Time) bool {
 }
 
 // Add records an error. It returns the number of consecutive failures, and whether to report this one.
-func (f *FetchErrors) Add(tp kgox.TopicPartition, err error) (times int, report bool) {
+func (f *errorLog) Add(tp kgox.TopicPartition, err error) (times int, report bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	now := time.Now()
 	t := f.errors[tp]
-	if t == nil || t.times > 1 && !t.persists(now) {
+	if t == nil || (t.times > 1 && !t.persists(now)) {
 		t = &fetchError{last: now}
 		if f.errors == nil {
 			f.errors = make(map[kgox.TopicPartition]*fetchError)
@@ -61,14 +59,16 @@ func (f *FetchErrors) Add(tp kgox.TopicPartition, err error) (times int, report 
 		f.errors[tp] = t
 		f.any.Store(true)
 	}
-	t.err, t.gap, t.last = err, now.Sub(t.last), now
+	t.err = err
+	t.gap = now.Sub(t.last)
+	t.last = now
 	t.times++
 	return t.times, t.reports.Allow(err)
 }
 
 // Forget clears the errors of a partition that has received records or was released. It reports whether
 // one of them had recurred.
-func (f *FetchErrors) Forget(tp kgox.TopicPartition) (persisted bool) {
+func (f *errorLog) Forget(tp kgox.TopicPartition) (persisted bool) {
 	if !f.any.Load() {
 		return false
 	}
@@ -85,7 +85,7 @@ func (f *FetchErrors) Forget(tp kgox.TopicPartition) (persisted bool) {
 }
 
 // Err returns why the partition cannot be fetched, or nil.
-func (f *FetchErrors) Err(tp kgox.TopicPartition) error {
+func (f *errorLog) Err(tp kgox.TopicPartition) error {
 	if !f.any.Load() {
 		return nil
 	}
@@ -100,20 +100,20 @@ func (f *FetchErrors) Err(tp kgox.TopicPartition) error {
 }
 
 // Last returns the partition's last error since it received records.
-func (f *FetchErrors) Last(tp kgox.TopicPartition) Setback {
+func (f *errorLog) Last(tp kgox.TopicPartition) blocked.Setback {
 	if !f.any.Load() {
-		return Setback{}
+		return blocked.Setback{}
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if t := f.errors[tp]; t != nil {
-		return Setback{t.err, t.last}
+		return blocked.Setback{Err: t.err, At: t.last}
 	}
-	return Setback{}
+	return blocked.Setback{}
 }
 
 // Topics returns the topic of each partition with an error.
-func (f *FetchErrors) Topics() []string {
+func (f *errorLog) Topics() []string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	var topics []string
@@ -126,7 +126,7 @@ func (f *FetchErrors) Topics() []string {
 }
 
 // IsDropped reports whether kgo may have stopped fetching the partition: its error did not recur.
-func (f *FetchErrors) IsDropped(tp kgox.TopicPartition) bool {
+func (f *errorLog) IsDropped(tp kgox.TopicPartition) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	t := f.errors[tp]
@@ -134,7 +134,7 @@ func (f *FetchErrors) IsDropped(tp kgox.TopicPartition) bool {
 }
 
 // MarkDropped records that kgo does not fetch the partition, and returns the cause.
-func (f *FetchErrors) MarkDropped(tp kgox.TopicPartition) error {
+func (f *errorLog) MarkDropped(tp kgox.TopicPartition) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	t := f.errors[tp]
@@ -154,36 +154,4 @@ func fetchAdvice(err error) string {
 		return "the committed offset is out of range: reset the group's offset, or remove kgo.NoResetOffset"
 	}
 	return "check the broker's log, or reset the group's offset past the unreadable records"
-}
-
-// A FetchWatch is a kgo hook that observes fetch requests, because kgo retries those that get no response
-// without reporting them.
-type FetchWatch struct {
-	maxBytes  atomic.Int32
-	failed    atomic.Pointer[Setback]
-	saturated atomic.Pointer[time.Time]
-}
-
-// SetMaxBytes sets kgo.FetchMaxBytes, by which a response counts as full.
-func (f *FetchWatch) SetMaxBytes(n int32) { f.maxBytes.Store(n) }
-
-// Fill sets LastWire and Saturated.
-func (f *FetchWatch) Fill(facts *Facts) {
-	if failed := f.failed.Load(); failed != nil {
-		facts.LastWire = *failed
-	}
-	if at := f.saturated.Load(); at != nil {
-		facts.Saturated = *at
-	}
-}
-
-// OnBrokerE2E implements kgo.HookBrokerE2E.
-func (f *FetchWatch) OnBrokerE2E(broker kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
-	switch err := e2e.Err(); {
-	case key != int16(kmsg.Fetch) || errors.Is(err, context.Canceled):
-	case err != nil:
-		f.failed.Store(&Setback{fmt.Errorf("broker %d: %w", broker.NodeID, err), time.Now()})
-	case e2e.BytesRead >= int(f.maxBytes.Load())/2:
-		f.saturated.Store(new(time.Now()))
-	}
 }

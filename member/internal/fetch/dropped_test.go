@@ -1,17 +1,20 @@
-package channel
+package fetch
 
 import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/testutil/greynet"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/member/internal/channel"
 )
 
-func TestOnlyAFetchOnADroppedConnectionIsRepeated(t *testing.T) {
+func TestDroppedFetchIsRepeatedButNotASlowOne(t *testing.T) {
 	for name, c := range map[string]struct {
 		fault    func(*rig, *greynet.Conn)
 		size     int
@@ -41,37 +44,63 @@ func TestOnlyAFetchOnADroppedConnectionIsRepeated(t *testing.T) {
 				if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: make([]byte, c.size)}).FirstErr(); err != nil {
 					t.Fatal(err)
 				}
-				records := r.client.PollFetches(t.Context()).NumRecords()
+				records := r.Client().PollFetches(t.Context()).NumRecords()
 				if took := time.Since(began); records != 1 || took > c.within || conn.Open() == c.repeated {
 					t.Errorf("got %d records after %s, and an open connection: %t; want 1 within %s, and %t", records, took, conn.Open(), c.within, !c.repeated)
 				}
-			}, kgo.FetchMaxWait(500*time.Millisecond))
+			})
 		})
 	}
 }
 
-func TestIdleConnectionsAreReplacedWithADroppedFetch(t *testing.T) {
+func TestDroppedFetchAlsoReplacesIdleConnections(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
 		leader := r.useLeader()
-		if _, err := r.Send(t.Context(), General, leader, kgox.MetadataRequest()); err != nil {
+		if _, err := r.Send(t.Context(), channel.General, leader, kgox.MetadataRequest()); err != nil {
 			t.Fatal(err)
 		}
 		r.dropAll(leader.Address)
 		time.Sleep(5 * time.Second)
-		for _, purpose := range []Purpose{General, Cluster} {
+		for _, purpose := range []channel.Purpose{channel.General, channel.Cluster} {
 			began := time.Now()
 			if _, err := r.Send(t.Context(), purpose, leader, kgox.MetadataRequest()); err != nil || time.Since(began) > time.Second {
 				t.Errorf("purpose %d: got %v after %s, want a response within a second", purpose, err, time.Since(began))
 			}
 		}
-	}, kgo.FetchMaxWait(500*time.Millisecond))
+	})
 }
 
+// A rig is the only member of group "g", on three brokers.
+type rig struct {
+	*channel.Channel
+	t       *testing.T
+	cluster *kafkatest.Cluster
+	link    *greynet.Link
+}
+
+func withRig(t *testing.T, test func(*testing.T, *rig)) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		cluster := kafkatest.NewCluster(t, kfake.NumBrokers(3), kfake.SeedTopics(3, "t"))
+		r := &rig{Channel: channel.New(channel.Config{}), t: t, cluster: cluster, link: cluster.NewLink(t)}
+		hook := new(Hook)
+		client := cluster.NewClient(t,
+			kgo.Dialer(r.Connections.MemberDialer(r.link.Dial, func() bool { return true })), kgo.WithHooks(hook, r.Channel),
+			kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.SessionTimeout(9*time.Second), kgo.HeartbeatInterval(time.Second),
+			kgo.FetchMaxWait(500*time.Millisecond),
+		)
+		New(Config{Client: client, Channel: r.Channel, Hook: hook})
+		time.Sleep(5 * time.Second)
+		test(t, r)
+	})
+}
+
+func (r *rig) address(broker int32) string { return r.cluster.ListenAddrs()[broker] }
+
 // useLeader opens the connection to the leader of t[0] that a member has for ListOffsets.
-func (r *rig) useLeader() Broker {
+func (r *rig) useLeader() channel.Broker {
 	id := r.cluster.LeaderFor("t", 0)
-	leader := Broker{id, r.address(id)}
-	if _, err := r.Send(r.t.Context(), Cluster, leader, kgox.MetadataRequest()); err != nil {
+	leader := channel.Broker{ID: id, Address: r.address(id)}
+	if _, err := r.Send(r.t.Context(), channel.Cluster, leader, kgox.MetadataRequest()); err != nil {
 		r.t.Fatal(err)
 	}
 	return leader
