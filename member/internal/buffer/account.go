@@ -1,15 +1,12 @@
 package buffer
 
-import (
-	"cmp"
+import "github.com/groupkit/groupkit/member/internal/xsync"
 
-	"github.com/groupkit/groupkit/member/internal/xsync"
-)
-
-// An Account counts the memory of one partition's queue.
+// An Account counts the memory of one partition's records. It must not be copied after Allocate.
 type Account struct {
-	buffer *Buffer
-	bytes  int64
+	buffer  *Buffer
+	bytes   int64 // of unhandled records
+	pending int64 // of records that are handled, but not finished
 }
 
 // NewAccount returns an empty account.
@@ -32,44 +29,88 @@ func (a *Account) MayResume(blocked, lastBatch bool) bool {
 }
 
 // An Allocation is the memory of the records that one poll returned for one partition. They share
-// it until the last is handled.
+// it: it counts as queued until the last is handled, and as pending until the last is finished.
 type Allocation struct {
+	account  *Account
 	bytes    int64
 	response *Response // nil if the records were copied
-	left     int       // unhandled records, after Split
+
+	unhandled, unfinished int // records
 }
 
 // Allocate counts queued records. in is the response that they point into, or nil for copies.
-func (a *Account) Allocate(bytes int64, in *Response) *Allocation {
+func (a *Account) Allocate(records int, bytes int64, in *Response) *Allocation {
 	if in != nil {
 		in.users.Add(1)
 	}
 	a.bytes += bytes
 	a.buffer.queued.Add(bytes)
-	return &Allocation{bytes: bytes, response: in}
+	return &Allocation{account: a, bytes: bytes, response: in, unhandled: records, unfinished: records}
 }
 
-// Free releases an allocation, which may be nil or already free.
-func (a *Account) Free(m *Allocation) {
-	if m == nil {
+func (m *Allocation) handle(records int) {
+	m.unhandled -= records
+	if m.unhandled > 0 {
 		return
 	}
+	a, b := m.account, m.account.buffer
 	a.bytes -= m.bytes
-	if b := a.buffer; b.queued.Add(-m.bytes) <= b.wanted.Load() {
+	a.pending += m.bytes
+	b.pending.Add(m.bytes)
+	queued := b.queued.Add(-m.bytes)
+	if queued <= b.wanted.Load() {
 		xsync.Signal(b.room)
 	}
+}
+
+func (m *Allocation) finish(records int) {
+	m.unfinished -= records
+	if m.unfinished > 0 {
+		return
+	}
+	m.account.pending -= m.bytes
+	m.account.buffer.pending.Add(-m.bytes)
 	if m.response != nil {
 		m.response.release()
 	}
-	m.bytes, m.response = 0, nil
 }
 
-// Split prepares for one FreeRecord call per record. Only its first call has an effect.
-func (m *Allocation) Split(records int) { m.left = cmp.Or(m.left, records) }
+// Drop frees records that are in no Shares, at least one.
+func (m *Allocation) Drop(records int) {
+	m.handle(records)
+	m.finish(records)
+}
 
-// FreeRecord releases a split allocation once all of its records are handled.
-func (a *Account) FreeRecord(m *Allocation) {
-	if m.left--; m.left == 0 {
-		a.Free(m)
+// Shares are the parts of allocations that some records hold. The zero value holds none.
+type Shares struct {
+	parts   []share
+	handled bool
+}
+
+type share struct {
+	of      *Allocation
+	records int
+}
+
+// Add adds records of an allocation, at least one.
+func (s *Shares) Add(m *Allocation, records int) { s.parts = append(s.parts, share{m, records}) }
+
+// Handle notes that the records are handled. Only its first call has an effect.
+func (s *Shares) Handle() {
+	if s.handled {
+		return
 	}
+	s.handled = true
+	for _, part := range s.parts {
+		part.of.handle(part.records)
+	}
+}
+
+// Free notes that the records are finished or dropped. Only its first call has an effect.
+func (s *Shares) Free() {
+	s.Handle()
+	for _, part := range s.parts {
+		part.of.finish(part.records)
+	}
+	s.parts = nil
 }

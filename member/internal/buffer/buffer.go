@@ -8,11 +8,12 @@ import (
 
 // A Buffer counts the memory of all queues.
 type Buffer struct {
-	size   int64
-	share  atomic.Int64 // of each partition
-	queued atomic.Int64 // in all partitions
-	pinned atomic.Int64 // responses that queued records point into
-	wanted atomic.Int64 // the value of queued that AwaitRoom waits for; 0 if it does not wait
+	size    int64
+	share   atomic.Int64 // of each partition
+	queued  atomic.Int64 // in all partitions
+	pending atomic.Int64 // likewise, of records that are handled but not finished
+	pinned  atomic.Int64 // responses that queued records point into
+	wanted  atomic.Int64 // the value of queued that AwaitRoom waits for; 0 if it does not wait
 
 	room chan struct{} // capacity 1: queued has fallen to wanted
 }

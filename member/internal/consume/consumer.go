@@ -81,8 +81,7 @@ func (co *Consumer) Assign(added map[string][]int32) {
 				p.meter = co.cfg.Meter.Partition(topic)
 			}
 			if co.cfg.ByKey {
-				p.keys = newWindow(co.cfg.MaxAhead)
-				p.keys.custom = co.cfg.OrderKey != nil
+				p.keys = newKeyScheduler(p, &co.cfg.Options)
 			}
 			parts = append(parts, p)
 		}
@@ -263,6 +262,24 @@ func byTopic(parts iter.Seq[topicPartition]) map[string][]int32 {
 		numbers[tp.Topic] = append(numbers[tp.Topic], tp.Partition)
 	}
 	return numbers
+}
+
+// complete calls report, which gives a result to the partition's ledger, with the partition's lock held. It
+// then has the new position committed, and resumes fetching if there is room again.
+func (co *Consumer) complete(p *partition, report func()) {
+	p.mu.Lock()
+	before := p.ledger.Unfinished()
+	report()
+	if p.keys != nil && p.ledger.Unfinished() < before {
+		p.progress = time.Now()
+	}
+	p.advanceLocked()
+	resume := p.resumeLocked()
+	p.mu.Unlock()
+	if resume {
+		co.fetcher.Resume(p)
+	}
+	co.cfg.Commits.Notify()
 }
 
 // Committable implements commit.Config.Partitions.

@@ -91,11 +91,22 @@ func (f *fixture) begin(t *testing.T) *call {
 
 // beginNext starts a call for the partition's next records, or returns nil.
 func beginNext(p *partition, r *Run, current *lease.Lease) *call {
-	c := &call{Call: callstate.Call{Records: p.next(batching{})}, run: r, lane: &p.lane}
+	p.claimNext(batching{})
+	from, records := p.chain.Next()
+	c := &call{Call: callstate.Call{Records: records}, run: r, lane: &p.lane, from: from}
 	if !p.begin(c, current) {
 		return nil
 	}
 	return c
+}
+
+// handled finishes the oldest n queued records, and reports whether fetching may resume.
+func (p *partition) handled(n int) (resume bool) {
+	n = p.claimNext(batching{records: n})
+	p.chain.Handle(p.number + int64(n))
+	p.unclaim()
+	p.advanceLocked()
+	return p.resumeLocked()
 }
 
 func (f *fixture) eventsOf(kind events.Kind) []events.Event {

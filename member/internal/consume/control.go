@@ -11,6 +11,8 @@ import (
 // ErrNotAssigned is member.ErrNotAssigned.
 var ErrNotAssigned = errors.New("the partition is not assigned to this member")
 
+var errMoved = errors.New("the partition was repositioned with Seek")
+
 // Pause implements member.Member.Pause.
 func (co *Consumer) Pause(topic string, number int32) bool {
 	tp := co.cfg.Writer.Locate(topic, number)
@@ -146,17 +148,12 @@ func (p *partition) moveTo(offset int64) bool {
 	if p.phase != open {
 		return false
 	}
-	p.dropLocked()
+	p.dropLocked(errMoved)
 	p.seeks.seek(offset)
 	p.fetch.MoveTo(offset, p.gate.stopped != nil)
 	p.offsets.seek(offset)
 	p.gate.setOutOfRange(nil)
-	for l := range p.lanesLocked() {
-		if l.call != nil {
-			l.call.counted = true // so that its progress does not move the position
-			l.call.askToStop()
-		}
-	}
+	p.askToStopLocked()
 	p.notify()
 	return true
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
 	"time"
 
 	"github.com/groupkit/groupkit/assign"
@@ -74,9 +73,7 @@ func (co *Consumer) warnOfGaps(parts []*partition) {
 	records := 0
 	for _, p := range parts {
 		p.mu.Lock()
-		if !p.keys.isEmpty() {
-			records += p.keys.ahead()
-		}
+		records += p.ledger.Ahead()
 		p.mu.Unlock()
 	}
 	if records > 0 {
@@ -156,9 +153,14 @@ func (l *lane) isOwedLocked() bool {
 	case p.keys == nil:
 		return p.drain.lastBatch
 	case l == &p.lane:
-		return len(p.keys.ready) > 0 && p.keys.isGap(p.keys.ready[0])
+		ready := p.ledger.Ready()
+		if ready == nil {
+			return false
+		}
+		number, _ := ready.Next()
+		return p.keys.isGapLocked(number)
 	default:
-		return p.keys.isGap(l.number)
+		return l.chain != nil && p.keys.isGapLocked(l.number)
 	}
 }
 
@@ -168,20 +170,13 @@ func (l *lane) isOwed() bool {
 	return l.isOwedLocked()
 }
 
-// noFailedGap is window.failed while no gap has failed.
-const noFailedGap = math.MaxInt64
-
-// isGap reports whether handling the entry lets the commit advance past records that are handled.
-func (w *window) isGap(number int64) bool {
-	return number > 0 && number < min(w.newest, w.failed)
-}
-
 // stopFilling notes that the lane's records get no further call while the partition closes.
 func (l *lane) stopFilling() {
 	p := l.of
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.drain.stopFilling(); p.drain.closing && l.number > 0 {
+	p.drain.stopFilling()
+	if p.drain.closing && l != &p.lane {
 		p.keys.failed = min(p.keys.failed, l.number)
 	}
 }

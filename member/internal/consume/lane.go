@@ -26,8 +26,8 @@ type lane struct {
 	unwritten error     // the write that the lane waits for, or nil
 	stalled   error     // what the watchdog reported, while it lasts
 	taken     int       // the partition's seeks when the lane took its records
-	number    int64     // of the lane's record in the window; 0 if it has none
-	late      bool      // its record was dropped, and the handler may still be running
+	chain     *chain    // claimed; nil while the lane has no records. Its goroutine reads it without the lock
+	number    int64     // of the chain's first unhandled record when it was claimed
 }
 
 // lanesLocked returns all lanes of the partition.
@@ -85,6 +85,84 @@ func (p *partition) interrupt() {
 	}
 }
 
+// claimLocked gives the lane the ledger's ready chain.
+func (l *lane) claimLocked() {
+	l.chain = l.of.ledger.Ready()
+	l.chain.Claim()
+	l.number, _ = l.chain.Next()
+	l.taken = l.of.seeks.count
+}
+
+// deliver handles up to n records of the claimed chain, and ends the claim. It returns false if it stopped
+// early, and the worker should wait to be woken.
+func (l *lane) deliver(r *Run, n int) bool {
+	defer l.unclaim()
+	p := l.of
+	p.mu.Lock()
+	from, records := l.chain.Next()
+	owed := l.isOwedLocked()
+	p.mu.Unlock()
+
+	t := task{run: r, lane: l, from: from, records: records[:min(n, len(records))]}
+	if t.process() {
+		return true
+	}
+	if owed || p.keys == nil {
+		l.stopFilling()
+	}
+	return false
+}
+
+func (l *lane) unclaim() {
+	p := l.of
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.keys != nil {
+		othersWait := p.drain.closing || p.keys.alone || p.ledger.HasStaleClaims()
+		if othersWait {
+			p.notify()
+		}
+	}
+	l.chain.Unclaim()
+	l.chain = nil
+}
+
+// takeSlot waits for a Concurrency slot, and returns false if the lane no longer needs one.
+func (l *lane) takeSlot(r *Run) bool {
+	if l.hasSlot {
+		l.hasSlot = false
+		return true
+	}
+	if r.slots.tryTake() {
+		return true
+	}
+	defer l.waitFor(errNoSlot)()
+	r.slots.waiters.Add(1)
+	defer r.slots.waiters.Add(-1)
+	if wait(r, l, r.slots.free) {
+		return true
+	}
+	if !l.isOwed() {
+		return false
+	}
+	select {
+	case <-r.slots.free:
+		return true
+	case <-l.of.drain.expired:
+		return false
+	case <-r.ctx.Done():
+		return false
+	}
+}
+
+// returnSlot frees the slot that was taken for the next call, if any.
+func (l *lane) returnSlot(r *Run) {
+	if l.hasSlot {
+		l.hasSlot = false
+		r.slots.give()
+	}
+}
+
 // begin starts a call, and returns false if none may start.
 func (l *lane) begin(c *call, current *lease.Lease) bool {
 	r := c.run
@@ -105,28 +183,37 @@ func (l *lane) begin(c *call, current *lease.Lease) bool {
 	return true
 }
 
-// finish ends a call, and reports whether it was the partition's last evicted one.
-func (l *lane) finish(c *call) (recovered bool) {
+// finish ends a call.
+func (l *lane) finish(c *call) {
 	p := l.of
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	l.call = nil
 	l.progressLocked()
 	c.cancel(nil)
-	return c.evicted && p.gate.evictedReturned()
+	if c.evicted {
+		p.gate.evictedReturned()
+		p.notify()
+	}
 }
 
 // waitingLocked returns the oldest records that the lane is handling or could handle.
-func (l *lane) waitingLocked() []*kgo.Record {
+func (l *lane) waitingLocked() (records []*kgo.Record) {
 	p := l.of
-	switch {
-	case p.keys != nil && l.number > 0:
-		return p.keys.at(l.number).record
-	case p.keys != nil && (l != &p.lane || p.keys.late > 0):
+	if l.chain != nil {
+		_, records = l.chain.Next()
+	}
+	if records != nil || l != &p.lane {
+		return records
+	}
+	if ready := p.ledger.Ready(); ready != nil {
+		_, records = ready.Next()
+		return records
+	}
+	if p.queue.isEmpty() {
 		return nil
-	case p.keys != nil && len(p.keys.ready) > 0:
-		return p.keys.at(p.keys.ready[0]).record
-	case p.queue.isEmpty() || p.keys != nil && !p.keys.admits(p.queue.oldest()):
+	}
+	if p.keys != nil && (p.ledger.HasStaleClaims() || !p.keys.admitsLocked()) {
 		return nil
 	}
 	return p.queue.oldest().records

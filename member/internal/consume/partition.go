@@ -4,10 +4,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/buffer"
+	"github.com/groupkit/groupkit/member/internal/completion"
 	"github.com/groupkit/groupkit/member/internal/fetch"
 	"github.com/groupkit/groupkit/member/internal/meter"
 	"github.com/groupkit/groupkit/member/internal/retry"
@@ -15,6 +14,8 @@ import (
 )
 
 type topicPartition = kgox.TopicPartition
+
+type chain = completion.Chain[completion.Work]
 
 // A phase is a partition's stage between its assignment and its release.
 type phase int
@@ -53,7 +54,8 @@ type partition struct {
 
 	// These parts have no lock of their own, and change only through their methods.
 	queue   recordQueue
-	keys    *window // nil without ByKey
+	ledger  completion.Ledger[completion.Work]
+	keys    *keyScheduler // nil without ByKey
 	fetch   fetch.Cursor
 	offsets offsetTracker
 	gate    gate
@@ -82,19 +84,6 @@ func (p *partition) mayHandleLocked() bool {
 	return p.gate.isOpen() && !p.drain.isExpired() && !p.tenureEndedLocked()
 }
 
-// positionLocked returns the position, including the progress of calls in flight.
-func (p *partition) positionLocked() kgo.EpochOffset {
-	if !p.keys.isEmpty() {
-		return p.keys.position(p.offsets.position)
-	}
-	if c := p.call; c != nil && !c.counted {
-		if n := c.acknowledged(); n > 0 {
-			return after(c.Records[n-1])
-		}
-	}
-	return p.offsets.position
-}
-
 // setPhase advances the phase. Calls in flight are asked to stop, and canceled with cause if the partition
 // is released.
 func (p *partition) setPhase(to phase, cause error) {
@@ -113,7 +102,7 @@ func (p *partition) setPhase(to phase, cause error) {
 	p.drain.close()
 	p.drain.expire()
 	p.notify()
-	p.dropLocked()
+	p.dropLocked(cause)
 	p.cancelTenureLocked(cause, false)
 	for l := range p.lanesLocked() {
 		if l.call != nil {

@@ -52,7 +52,7 @@ func (p *partition) WithCursor(f func(*fetch.Cursor, fetch.State)) {
 	unresolved := p.offsets.unresolved
 	f(&p.fetch, fetch.State{
 		Open:          p.phase == open,
-		Queued:        !p.queue.isEmpty(),
+		Queued:        p.hasRecordsLocked(),
 		AtStart:       p.polled == 0 && p.seeks.count == 0 && p.gate.outOfRange == nil,
 		OffsetUnread:  p.watched.stage == blocked.AwaitingOffset,
 		CommitMissing: unresolved != nil && unresolved.offset == kgo.NewOffset().AtCommitted(),

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/member/internal/buffer"
+	"github.com/groupkit/groupkit/member/internal/completion"
 )
 
 // add queues polled records, and reports whether fetching the partition has to pause.
@@ -25,7 +26,7 @@ func (p *partition) add(polled kgo.FetchPartition, from *buffer.Response) (pause
 	}
 	p.offsets.setUnknown(false)
 	p.queue.truncate(polled.Records[0].Offset)
-	next := after(polled.Records[len(polled.Records)-1])
+	next := completion.After(polled.Records[len(polled.Records)-1])
 	span := next.Offset - polled.Records[0].Offset // includes aborted records
 	records, bytes := polled.Records[:0], int64(0)
 	for _, r := range polled.Records {
@@ -43,14 +44,14 @@ func (p *partition) add(polled kgo.FetchPartition, from *buffer.Response) (pause
 	blocked := p.isBlockedLocked()
 	if room := p.queue.memory.Room(); bytes > room && !from.MayOvershoot(blocked) {
 		if keep, size := buffer.PrefixOver(records, room); keep < len(records) {
-			records, bytes, next = records[:keep], size, after(records[keep-1])
+			records, bytes, next = records[:keep], size, completion.After(records[keep-1])
 			p.fetch.Trim(next)
 		}
 	}
 	if from.Crowded() || blocked || p.retries != nil || p.fetch.IsTrimmed() {
 		records, from = buffer.Copy(records), nil
 	}
-	if p.queue.isEmpty() {
+	if p.awaitsRecordsLocked() {
 		p.progress = time.Now()
 	}
 	p.queue.push(records, next, bytes, from)
@@ -70,74 +71,102 @@ func (p *partition) passLocked(next kgo.EpochOffset) {
 	switch {
 	case !p.queue.isEmpty():
 		p.queue.pass(next)
-	case p.keys.isEmpty():
+	case p.ledger.IsEmpty():
 		p.offsets.pass(p.offsets.position.Offset, next)
 	default:
-		p.keys.entries[len(p.keys.entries)-1].next = next
+		p.ledger.Pass(next)
 	}
 }
 
-// dropLocked forgets all records that are not handled.
-func (p *partition) dropLocked() {
+// dropLocked forgets all records that are not finished.
+func (p *partition) dropLocked(cause error) {
 	p.queue.clear()
-	if p.keys != nil {
-		for _, e := range p.keys.entries {
-			p.queue.memory.Free(e.memory)
-		}
-	}
-	p.keys.clear()
+	p.ledger.Reset(cause)
 }
 
-// next returns the records for the next handler call and leaves them in the queue. It returns nil
-// if there are none, or if they have to wait; untilDue then says until when.
-func (p *partition) next(limits batching) []*kgo.Record {
+// hasRecordsLocked reports whether a polled record is unfinished.
+func (p *partition) hasRecordsLocked() bool { return !p.queue.isEmpty() || !p.ledger.IsEmpty() }
+
+// awaitsRecordsLocked reports whether the partition's own lane has nothing to handle.
+func (p *partition) awaitsRecordsLocked() bool {
+	return p.queue.isEmpty() && p.chain == nil && p.ledger.Ready() == nil
+}
+
+// hasNext reports whether a handler call is due. If not, untilDue says when one may be.
+func (p *partition) hasNext(limits batching) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.taken = p.seeks.count
-	p.queue.takeDue()
-	if !p.mayHandleLocked() || p.queue.isEmpty() {
-		return nil
-	}
-	batches, n, full := p.queue.measure(limits)
-	partial := limits.wait > 0 && !full
-	if p.drain.closing {
-		if !p.drain.offer(partial) {
-			return nil
-		}
-	} else if due := p.queue.oldest().queued.Add(limits.wait); partial && !p.fetch.IsPaused() && time.Now().Before(due) {
-		p.queue.waitUntil(due)
-		return nil
-	}
-	records := p.dueLocked(p.queue.peek(batches, n))
-	if len(records) == 0 {
-		return nil
-	}
-	p.queue.lend(batches)
-	return records
+	return p.nextLocked(limits) > 0
 }
 
-// dueLocked takes the oldest records of the queue, and returns those before the first retry that is not due. If
-// that leaves none, the queue waits for it. A wait counts from the fetch, so setting the clock does not change it.
-func (p *partition) dueLocked(records []*kgo.Record) []*kgo.Record {
-	if p.retries == nil {
-		return records
+// claimNext gives the partition's own lane the records for its next call, and returns their number.
+func (p *partition) claimNext(limits batching) int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	n := p.nextLocked(limits)
+	if n == 0 {
+		return 0
 	}
-	now, n := time.Now(), 0
+	if p.ledger.Ready() == nil {
+		p.ledger.Add(p.queue.take(n), completion.Key{Ordered: true})
+	}
+	p.claimLocked()
+	return n
+}
+
+// nextLocked returns the number of records for the next call. Those that were delivered before come first.
+func (p *partition) nextLocked(limits batching) int {
+	p.taken = p.seeks.count
+	p.queue.takeDue()
+	if !p.mayHandleLocked() {
+		return 0
+	}
+	if ready := p.ledger.Ready(); ready != nil {
+		if p.drain.closing {
+			return 0
+		}
+		_, records := ready.Next()
+		return len(records)
+	}
+	if p.queue.isEmpty() {
+		return 0
+	}
+	n, full := p.queue.measure(limits)
+	partial := limits.wait > 0 && !full
+	due := p.queue.oldest().queued.Add(limits.wait)
+	if p.drain.closing {
+		if !p.drain.offer(partial) {
+			return 0
+		}
+	} else if partial && !p.fetch.IsPaused() && time.Now().Before(due) {
+		p.queue.waitUntil(due)
+		return 0
+	}
+	return p.dueLocked(n)
+}
+
+// dueLocked returns how many of the oldest queued records, up to limit, precede the first retry that is not due.
+// If there are none, the queue waits for it. A wait counts from the fetch, so setting the clock does not change it.
+func (p *partition) dueLocked(limit int) (n int) {
+	if p.retries == nil {
+		return limit
+	}
+	now := time.Now()
 	for _, b := range p.queue.batches {
 		for _, r := range b.records {
-			if n == len(records) {
-				return records
+			if n == limit {
+				return n
 			}
 			if due := b.queued.Add(max(p.retries.Until(r, b.queued), 0)); due.After(now) {
 				if n == 0 {
 					p.queue.waitUntil(due)
 				}
-				return records[:n]
+				return n
 			}
 			n++
 		}
 	}
-	return records
+	return n
 }
 
 // errNotDue tells the watchdog that a worker waits until a record is due.
@@ -158,21 +187,31 @@ func (p *partition) untilDue() (due <-chan time.Time, over func()) {
 	return time.After(time.Until(at)), p.waitFor(errNotDue)
 }
 
-// handled removes the oldest n records from the queue, and reports whether fetching may resume.
-func (p *partition) handled(n int) (resume bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if n == 0 || p.queue.isEmpty() || p.taken != p.seeks.count {
-		return false
+// positionLocked returns the position, including the progress of calls in flight.
+func (p *partition) positionLocked() kgo.EpochOffset {
+	for l := range p.lanesLocked() {
+		if c := l.call; c != nil && !c.counted {
+			l.chain.Handle(c.from + c.acknowledged())
+		}
 	}
-	if p.call != nil {
-		p.call.counted = true
+	p.advanceLocked()
+	return p.offsets.position
+}
+
+// advanceLocked moves the position past the records that the ledger has finished.
+func (p *partition) advanceLocked() {
+	heldUp := p.keys != nil && p.keys.isFullLocked()
+	end, position, moved := p.ledger.Advance()
+	if !moved {
+		return
 	}
-	p.offsets.pass(p.queue.remove(n))
-	return p.resumeLocked()
+	p.offsets.pass(end, position)
+	if heldUp {
+		p.notify()
+	}
 }
 
 // resumeLocked ends a pause of fetching if there is room again, and reports whether it did.
 func (p *partition) resumeLocked() bool {
-	return p.fetch.IsPaused() && p.gate.stopped == nil && p.queue.memory.MayResume(p.isBlockedLocked(), len(p.queue.batches) == 1 && p.keys == nil) && p.fetch.SetPaused(false)
+	return p.fetch.IsPaused() && p.gate.stopped == nil && p.queue.memory.MayResume(p.isBlockedLocked(), len(p.queue.batches) <= 1 && p.keys == nil) && p.fetch.SetPaused(false)
 }

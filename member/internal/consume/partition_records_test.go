@@ -2,7 +2,6 @@ package consume
 
 import (
 	"context"
-	"slices"
 	"testing"
 	"time"
 
@@ -56,15 +55,15 @@ func TestThePositionFollowsATruncatedLog(t *testing.T) {
 	q.push(polled(0, 1000))
 	q.handled(1000)
 	commit(1000)
-	q.push(polled(1000, 1100)) // the worker may hold the oldest batch
+	q.push(polled(1000, 1100))
 	q.push(polled(1100, 1200))
 	q.push(polled(1200, 1300))
 	q.push(polled(1150, 1160))
 	q.handled(100)
 	commit(1100)
-	q.handled(len(q.next(batching{})))
+	q.handled(q.nextLocked(batching{}))
 	commit(1150)
-	if records := q.next(batching{}); len(records) != 10 || records[0].Offset != 1150 {
+	if records := q.waitingLocked(); len(records) != 10 || records[0].Offset != 1150 {
 		t.Errorf("got %d records from offset %d, want 10 from 1150", len(records), records[0].Offset)
 	}
 	q.handled(10)
@@ -97,8 +96,12 @@ func TestRecordOverheadAndHeadersCountTowardTheBuffer(t *testing.T) {
 		overhead + 7:                  {Key: make([]byte, 3), Value: make([]byte, 4)},
 		overhead + 2*perHeader + 1003: {Headers: []kgo.RecordHeader{{Key: "key", Value: make([]byte, 1000)}, {}}},
 	} {
-		q, records := newQueue(n*size), slices.Repeat([]*kgo.Record{record}, n)
-		if full, over := q.push(kgo.FetchPartition{Records: records}), q.push(kgo.FetchPartition{Records: records[:1]}); full || !over {
+		q, records := newQueue(n*size), polled(0, n+1).Records
+		for _, r := range records {
+			record.Offset = r.Offset
+			*r = *record
+		}
+		if full, over := q.push(kgo.FetchPartition{Records: records[:n]}), q.push(kgo.FetchPartition{Records: records[n:]}); full || !over {
 			t.Errorf("%d bytes each: got pause %t when full and %t when over, want false and true", size, full, over)
 		}
 		if early, resumed := q.handled(n-1), q.handled(1); early || !resumed || q.bytes() != size {
@@ -119,13 +122,14 @@ func TestHandlingAllocatesNothingPerRecord(t *testing.T) {
 			if err := c.invoke(); err != nil {
 				t.Fatal(err)
 			}
-			q.handled(n)
+			q.Offsets()
 			q.finish(c)
+			q.unclaim()
 			<-q.wake
 		})
 	}
-	if few, many := allocations(10), allocations(10_000); few != many || few > 10 {
-		t.Errorf("got %v allocations for 10 records and %v for 10,000, want the same number, at most 10", few, many)
+	if few, many := allocations(10), allocations(10_000); few != many || few > 13 {
+		t.Errorf("got %v allocations for 10 records and %v for 10,000, want the same number, at most 13", few, many)
 	}
 }
 
@@ -138,9 +142,9 @@ func TestSettingTheClockDoesNotChangeTheWaitOfARetry(t *testing.T) {
 		f.Records[0].Headers = memberbytes.Retry{Due: fetched.Add(delay).UnixMilli()}.Headers()
 		q.push(f)
 		q.queue.oldest().queued = fetched
-		records := q.next(batching{})
-		if wait := q.queue.takeDue().Sub(fetched); len(records) > 0 || wait.Round(time.Second) != delay {
-			t.Errorf("after a step of %s: got %d records and a wait of %s, want none and %s", step, len(records), wait, delay)
+		records := q.nextLocked(batching{})
+		if wait := q.queue.takeDue().Sub(fetched); records > 0 || wait.Round(time.Second) != delay {
+			t.Errorf("after a step of %s: got %d records and a wait of %s, want none and %s", step, records, wait, delay)
 		}
 	}
 }

@@ -31,9 +31,9 @@ type partitionProgress struct {
 type handlerFailure struct {
 	blocked.Setback
 	offset int64
-	number int64 // in the window, with ByKey
-	single bool  // the function of Each failed on it
-	seeks  int
+	chain  *chain
+	number int64     // in the ledger
+	single bool      // the function of Each failed on it
 	last   time.Time // the partition's latest failure, also of another key
 }
 
@@ -107,7 +107,7 @@ func (p *partition) judgeLocked(now time.Time, f blocked.Facts, limits blocked.L
 	}
 	f.Active = f.Active && p.phase == open
 	f.Paused, f.Stopped, f.Stage = p.gate.isPaused(), p.gate.err(), w.stage
-	f.Next, f.End, f.Queued = p.fetch.Next(), p.fetch.End(), !p.queue.isEmpty() || !p.keys.isEmpty()
+	f.Next, f.End, f.Queued = p.fetch.Next(), p.fetch.End(), p.hasRecordsLocked()
 	f.Handler, f.Commit = w.failure.Setback, w.commitFailure
 	f.LastFailure = w.failure.last
 	if p.isStartingLocked() {
@@ -125,7 +125,7 @@ func (p *partition) judgeLocked(now time.Time, f blocked.Facts, limits blocked.L
 		} else if l.waits == errPredecessor {
 			f.Call = blocked.Call{Began: l.progress}
 		}
-		if c := l.call; c != nil && l.number == w.failure.number && c.Beats.Load() > 0 {
+		if c := l.call; c != nil && l.chain == w.failure.chain && c.Beats.Load() > 0 {
 			f.RetryAdvances = true
 		}
 		switch {
@@ -154,8 +154,9 @@ func (p *partition) handledUpToLocked() int64 {
 	switch position := p.positionLocked().Offset; {
 	case position >= 0:
 		return position
-	case !p.keys.isEmpty() && p.keys.entries[0].record != nil:
-		return p.keys.entries[0].record[0].Offset
+	case !p.ledger.IsEmpty():
+		_, oldest := p.ledger.Oldest()
+		return oldest.Offset
 	case !p.queue.isEmpty():
 		return p.queue.oldest().records[0].Offset
 	}
@@ -163,13 +164,13 @@ func (p *partition) handledUpToLocked() int64 {
 }
 
 // noteRetry records that the lane is about to retry the records of a failure.
-func (l *lane) noteRetry(f *failure) {
+func (l *lane) noteRetry(number int64, f *failure) {
 	p := l.of
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	offset, known := f.Records[0].Offset, &p.watched.failure
 	if !p.isFailingLocked() || offset < known.offset {
-		*known = handlerFailure{Setback: blocked.Setback{At: time.Now()}, offset: offset, number: l.number, seeks: l.taken}
+		*known = handlerFailure{Setback: blocked.Setback{At: time.Now()}, offset: offset, chain: l.chain, number: number}
 	}
 	known.last = time.Now()
 	if offset == known.offset {
@@ -180,22 +181,21 @@ func (l *lane) noteRetry(f *failure) {
 
 // isFailingLocked reports whether the record of the last noted failure is still unhandled.
 func (p *partition) isFailingLocked() bool {
+	p.positionLocked()
 	switch f := &p.watched.failure; {
-	case f.Err == nil || f.seeks != p.seeks.count:
+	case f.Err == nil || f.chain.IsHandled(f.number):
 		return false
-	case p.keys != nil:
-		return f.number >= p.keys.first && p.keys.at(f.number).record != nil
 	case f.single && p.call != nil: // inside a wrapper, Each passes the record long before the position does
 		next, _ := p.call.remaining()
 		return next <= f.offset
 	default:
-		return p.positionLocked().Offset <= f.offset
+		return true
 	}
 }
 
 // isIdleLocked reports whether the partition is being fetched from a known offset, and has nothing queued.
 func (p *partition) isIdleLocked() bool {
-	return p.phase == open && p.queue.isEmpty() && p.keys.isEmpty() && p.fetch.IsFollowing() && p.gate.outOfRange == nil
+	return p.phase == open && !p.hasRecordsLocked() && p.fetch.IsFollowing() && p.gate.outOfRange == nil
 }
 
 // setStage records how far a partition is from its first fetch.

@@ -54,10 +54,11 @@ func TestACallTakesAscendingRecordsWithinItsLimits(t *testing.T) {
 		"the log lost records":     {[]int64{0, 5, 4, 8}, batching{records: 100}, 5, true},
 	} {
 		q := queueOf(c.queue...)
-		batches, n, full := q.measure(c.limits)
-		got := q.peek(batches, n)
+		n, full := q.measure(c.limits)
+		measured := boundsOf(t, q)
+		got := q.take(n).Records
 		same := slices.EqualFunc(got, polled(0, c.want).Records, func(a, b *kgo.Record) bool { return a.Offset == b.Offset })
-		if !same || full != c.full || !slices.Equal(boundsOf(t, q), c.queue) {
+		if !same || full != c.full || !slices.Equal(measured, c.queue) {
 			t.Errorf("%s: got %d records and full %t, want %d in order, still queued, and %t", name, len(got), full, c.want, c.full)
 		}
 	}
@@ -71,7 +72,9 @@ func TestRemovingRecordsGivesThePositionAfterThem(t *testing.T) {
 	}{{1, 1, 4, 5}, {2, 2, 3, 3}, {4, 4, 1, 3}, {5, 7, 0, 0}} {
 		q := queueOf(0, 2, 2, 5)
 		q.pass(kgo.EpochOffset{Offset: 7}) // transaction markers
-		if _, got := q.remove(c.n); got.Offset != c.position || int64(q.count()) != c.left || queueRoom-q.memory.Room() != c.use*recordSize {
+		taken := q.take(c.n)
+		taken.Memory.Free()
+		if got := taken.Next; got.Offset != c.position || int64(q.count()) != c.left || queueRoom-q.memory.Room() != c.use*recordSize {
 			t.Errorf("%d removed: got position %d, %d records and %d bytes; want %d, %d and %d", c.n, got, q.count(), queueRoom-q.memory.Room(), c.position, c.left, c.use*recordSize)
 		}
 	}
@@ -82,9 +85,10 @@ func TestOnlyTheLastEntryOfABatchPassesItsMarkers(t *testing.T) {
 	q.pass(kgo.EpochOffset{Offset: 4})
 	for offset, next := range []int64{1, 4} {
 		held := queueRoom - q.memory.Room()
-		e := q.removeEntry()
-		if q.memory.FreeRecord(e.memory); e.record[0].Offset != int64(offset) || e.next.Offset != next || held != 2*recordSize {
-			t.Errorf("got offset %d and position %d with %d bytes held, want %d, %d and the whole batch", e.record[0].Offset, e.next.Offset, held, offset, next)
+		e := q.take(1)
+		e.Memory.Free()
+		if e.Records[0].Offset != int64(offset) || e.Next.Offset != next || held != 2*recordSize {
+			t.Errorf("got offset %d and position %d with %d bytes held, want %d, %d and the whole batch", e.Records[0].Offset, e.Next.Offset, held, offset, next)
 		}
 	}
 	if !q.isEmpty() || q.memory.Room() != queueRoom {
@@ -92,27 +96,25 @@ func TestOnlyTheLastEntryOfABatchPassesItsMarkers(t *testing.T) {
 	}
 }
 
-func TestTruncationSparesWhatTheWorkerMayHold(t *testing.T) {
+func TestTruncationDropsOnlyQueuedRecords(t *testing.T) {
 	for name, c := range map[string]struct {
-		lent, removed int
-		from          int64
-		want          []int64
+		taken int
+		from  int64
+		want  []int64
 	}{
-		"nothing was lost":      {0, 0, 9, []int64{0, 3, 3, 6, 6, 9}},
-		"within the last batch": {0, 0, 8, []int64{0, 3, 3, 6, 6, 8}},
-		"a whole batch":         {0, 0, 6, []int64{0, 3, 3, 6}},
-		"across batches":        {0, 0, 4, []int64{0, 3, 3, 4}},
-		"everything":            {0, 0, 0, []int64{0, 3}},
-		"two batches are lent":  {2, 0, 0, []int64{0, 3, 3, 6}},
-		"one of two returned":   {2, 3, 0, []int64{3, 6}},
+		"nothing was lost":      {1, 9, []int64{1, 3, 3, 6, 6, 9}},
+		"within the last batch": {1, 8, []int64{1, 3, 3, 6, 6, 8}},
+		"a whole batch":         {1, 6, []int64{1, 3, 3, 6}},
+		"across batches":        {1, 4, []int64{1, 3, 3, 4}},
+		"everything":            {1, 0, nil},
+		"two batches are taken": {6, 0, nil},
 	} {
 		q := queueOf(0, 3, 3, 6, 6, 9)
-		if q.lend(c.lent); c.removed > 0 {
-			q.remove(c.removed)
-		}
+		taken := q.take(c.taken)
 		if q.truncate(c.from); !slices.Equal(boundsOf(t, q), c.want) {
 			t.Errorf("%s: got the batches %v, want %v", name, boundsOf(t, q), c.want)
 		}
+		taken.Memory.Free()
 		if q.clear(); !q.isEmpty() || q.memory.Room() != queueRoom {
 			t.Errorf("%s: got %d bytes in a cleared queue, want 0", name, queueRoom-q.memory.Room())
 		}

@@ -50,8 +50,8 @@ func (r *Run) awaitTurn(c *call) {
 		return
 	}
 	defer c.lane.waitFor(errNoTurn)()
-	r.waiters.Add(1)
-	defer r.waiters.Add(-1)
+	r.slots.waiters.Add(1)
+	defer r.slots.waiters.Add(-1)
 	for ; changed != nil; changed = ro.enter(c, patience) {
 		if !wait(r, c.lane, changed) {
 			ro.force(c)

@@ -55,17 +55,11 @@ func (p *partition) status(facts blocked.Facts, limits blocked.Limits) Status {
 			if s.Since.IsZero() || c.began.Before(s.Since) {
 				s.Since = c.began
 			}
-			if !c.counted {
-				s.Queued -= int(c.Handled.Load())
-			}
 		}
 	}
-	s.Queued += p.queue.count()
-	if !p.keys.isEmpty() {
-		s.Queued += p.keys.open
-		s.Ahead = p.keys.ahead()
-		s.HeldUp = p.heldUpLocked() != nil
-	}
+	s.Queued = p.queue.count() + p.ledger.Unfinished()
+	s.Ahead = p.ledger.Ahead()
+	s.HeldUp = p.keys != nil && p.keys.heldUpLocked() != nil
 	if p.meter != nil {
 		s.Rate, s.Demand = p.meter.Demand()
 	}

@@ -21,7 +21,7 @@ func TestRandomRecordsByKey(t *testing.T) {
 func handleByKey(t *testing.T, random *rand.Rand) {
 	ahead, keys, end := 1+random.IntN(20), 1+random.IntN(8), int64(1+random.IntN(200))
 	p := newQueue(1 << 40)
-	p.keys = newWindow(ahead)
+	p.keys = newKeyScheduler(p.partition, &Options{MaxAhead: ahead})
 	var records []*kgo.Record
 	handled := make([]bool, end)
 	var busy []*lane
@@ -45,7 +45,7 @@ func handleByKey(t *testing.T, random *rand.Rand) {
 			}
 			p.push(polled)
 		case 1, 2: // a lane takes a record
-			l := p.take(nil)
+			l := p.keys.take(nil)
 			if l == nil {
 				continue
 			}
@@ -53,7 +53,7 @@ func handleByKey(t *testing.T, random *rand.Rand) {
 			if e, _ := l.checkStall(time.Now(), time.Hour, time.Time{}); e.Kind != "" {
 				t.Fatalf("got %v for a record that was just taken, want no stall", e.Err)
 			}
-			r := l.record()[0]
+			r := l.waitingLocked()[0]
 			if at := oldest(); r.Offset >= at+int64(ahead) {
 				t.Fatalf("got offset %d while %d is unhandled, want fewer than %d ahead", r.Offset, at, ahead)
 			}
@@ -70,16 +70,17 @@ func handleByKey(t *testing.T, random *rand.Rand) {
 			l := busy[i]
 			busy = append(busy[:i], busy[i+1:]...)
 			if random.IntN(4) > 0 {
-				handled[l.record()[0].Offset] = true
-				l.handled(1)
+				handled[l.waitingLocked()[0].Offset] = true
+				l.chain.Handle(l.number + 1)
 			}
-			p.rest(l)
+			l.unclaim()
+			p.keys.rest(l)
 		}
 		if position := p.Offsets().Position; oldest() > 0 && position.Offset != oldest() {
 			t.Fatalf("got position %d, want %d", position.Offset, oldest())
 		}
 	}
-	if l := p.take(nil); l != nil || p.bytes() != 0 || len(p.keys.last) > 0 {
-		t.Errorf("got lane %v, %d bytes and %d keys after the last record, want none", l, p.bytes(), len(p.keys.last))
+	if l := p.keys.take(nil); l != nil || p.bytes() != 0 || !p.ledger.IsEmpty() {
+		t.Errorf("got lane %v, %d bytes and %d records after the last record, want none", l, p.bytes(), p.ledger.Numbers().Len())
 	}
 }

@@ -1,0 +1,234 @@
+package consume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member/internal/callstate"
+	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/monitor"
+	"github.com/groupkit/groupkit/member/internal/retry"
+)
+
+// What a lane is waiting for, as the watchdog and the progress rule report it.
+var (
+	errRetryPending      = errors.New("still waiting for the brokers to acknowledge a write to a retry topic")
+	errDeadLetterPending = errors.New("still waiting for the brokers to acknowledge a write to the dead-letter topic")
+)
+
+// decide handles records that have used up their attempts. Its result is that of process.
+func (t *task) decide(f *failure) (ok bool) {
+	decision := t.batch.decisionFor(f.Err)
+	if decision == undecided && t.hasRetryTopic(f) {
+		if len(f.Records) > 1 {
+			return t.isolate(f, nil)
+		}
+		written, ok := t.writeRetry(f)
+		if !ok {
+			return false
+		}
+		if written {
+			t.dispose(f, monitor.Retried, events.RetryLater)
+			return true
+		}
+	}
+	if decision == undecided {
+		if t.lane.isOwed() { // the next owner decides, so that a graceful shutdown does not fail
+			t.lane.stopFilling()
+			return false
+		}
+		decision, ok = t.askOnFailure(f)
+		if !ok {
+			return false
+		}
+		disposes := decision == Skip || decision == DeadLetter
+		if disposes && len(f.Records) > 1 {
+			return t.isolate(f, &batchDecision{decision, isPermanent(f.Err)})
+		}
+	}
+	if decision == DeadLetter {
+		decision, f, ok = t.writeDeadLetters(f)
+		if !ok {
+			return false
+		}
+	}
+	return t.apply(decision, f)
+}
+
+// apply carries out the final decision. Its result is that of process.
+func (t *task) apply(decision Decision, f *failure) bool {
+	switch decision {
+	case Retry:
+		f.decided(monitor.Retried)
+		return t.backOff(f)
+	case Skip:
+		t.dispose(f, monitor.Skipped, events.Skipped)
+		return true
+	case DeadLetter:
+		t.dispose(f, monitor.DeadLettered, events.DeadLettered)
+		return true
+	case StopPartition:
+		f.decided(monitor.Stopped)
+		err := t.public(f)
+		t.run.consumer.stopPartition(t.lane.of, err)
+		t.emit(f.event(events.PartitionStopped, 0, err))
+	default:
+		f.decided(monitor.Stopped)
+		t.run.Stop(t.public(f))
+	}
+	return false
+}
+
+// public returns the error for user code, which may change it while the records are still needed.
+func (t *task) public(f *failure) error {
+	lent := f.Failure
+	lent.Records = callstate.Lend(context.Background(), f.Records).Records()
+	return t.run.cfg.FailureError(&lent)
+}
+
+// dispose continues after a single failed record.
+func (t *task) dispose(f *failure, outcome monitor.Outcome, kind events.Kind) {
+	f.decided(outcome)
+	t.run.consumer.complete(t.lane.of, func() { t.lane.chain.Dispose(t.from) })
+	t.pass(1)
+	t.emit(f.event(kind, 0, f.Err))
+}
+
+// isolate redelivers each record of a failed batch alone, because only some of them may be bad.
+func (t *task) isolate(f *failure, batch *batchDecision) bool {
+	f.decided(monitor.Retried)
+	for range f.Records {
+		alone := t.part(1)
+		alone.batch = batch
+		if !alone.process() {
+			return false
+		}
+		t.pass(1)
+	}
+	return true
+}
+
+// askOnFailure calls OnFailure in a slot. ok is false if the call was interrupted or not made.
+func (t *task) askOnFailure(f *failure) (decision Decision, ok bool) {
+	c := t.beginCall(f.Records, userCall)
+	if c == nil {
+		return 0, false
+	}
+	defer c.finish()
+
+	asked := f.Failure
+	ctx, loan := f.span.Lend(outsideHandler{c}, f.Records)
+	asked.Records = loan.Records()
+	decision, err := t.run.cfg.OnFailure(ctx, asked)
+	if err != nil {
+		f.Err = errors.Join(f.Err, err)
+	}
+
+	if _, _, err = t.run.settle(c, nil); err == nil {
+		return decision, !t.lane.wasMoved()
+	}
+	if decision == Skip { // OnFailure may have tried to save the records itself
+		decision = Retry
+		f.Err = errors.Join(f.Err, err)
+		t.emit(f.event(events.HandlerFailed, f.Attempts, f.Err))
+	}
+	return decision, c.Err() == nil && !t.lane.wasMoved()
+}
+
+// hasRetryTopic reports whether one of the failed records goes to a retry topic.
+func (t *task) hasRetryTopic(f *failure) bool {
+	if len(f.Records) == 1 && isPermanent(f.Err) {
+		return false
+	}
+	return slices.ContainsFunc(f.Records, func(record *kgo.Record) bool {
+		_, ok := t.run.cfg.Retry.Next(record)
+		return ok
+	})
+}
+
+// writeRetry writes one failed record to its retry topic. If that fails, written is false and f.Err says
+// why. ok is false if the partition was revoked or the run ended first.
+func (t *task) writeRetry(f *failure) (written, ok bool) {
+	defer t.lane.setUnwritten(nil)
+	t.lane.setUnwritten(errRetryPending)
+	topic, _ := t.run.cfg.Retry.Next(f.Records[0])
+	for attempt := 1; ; attempt++ {
+		if err := t.run.cfg.Writer.Problem(topic.Name); err != nil { // trying anyway would block the partition for minutes
+			f.Err = fmt.Errorf("%w: %w; handler error: %w", retry.ErrRetryTopic, err, f.Err)
+			return false, true
+		}
+		err := t.write(f, func(ctx context.Context, w retry.Write) error { return t.run.cfg.Writer.Retry(ctx, w, topic) })
+		if err == nil || errors.Is(err, retry.ErrInterrupted) {
+			return err == nil, err == nil
+		}
+
+		t.lane.setUnwritten(fmt.Errorf("%w by topic %q; %s: %w", errRetryPending, topic.Name, retry.Advice(err), err))
+		err = fmt.Errorf("%w by retry topic %q; %s: %w", retry.ErrRetryTopic, topic.Name, retry.Advice(err), err)
+		t.emit(f.event(events.HandlerFailed, attempt, err))
+		if attempt >= t.run.cfg.WriteAttempts || retry.IsInvalidRecord(err) {
+			f.Err = fmt.Errorf("%w; handler error: %w", err, f.Err)
+			return false, true
+		}
+		if !t.sleep(t.run.cfg.Backoff(attempt)) {
+			return false, false
+		}
+	}
+}
+
+// writeDeadLetters writes failed records to the dead-letter topic. Whenever that uses up its attempts, it
+// calls OnFailure with a new failure. It returns the last decision and failure; DeadLetter means that the
+// records are written. ok is false if the partition was revoked or the run ended first.
+func (t *task) writeDeadLetters(original *failure) (_ Decision, f *failure, ok bool) {
+	defer t.lane.setUnwritten(nil)
+	t.lane.setUnwritten(errDeadLetterPending)
+	topic, attempt := t.run.cfg.Retry.DeadLetterTopic, 0
+	for {
+		f = new(*original)
+		for f.Attempts = 0; f.Attempts < t.run.cfg.WriteAttempts; {
+			if attempt > 0 && !t.sleep(t.run.cfg.Backoff(attempt)) {
+				return DeadLetter, f, false
+			}
+			attempt++
+			f.Attempts++
+			err := t.write(f, func(ctx context.Context, w retry.Write) error {
+				return t.run.cfg.Writer.DeadLetter(ctx, w, original.Attempts, t.run.cfg.Attempts)
+			})
+			if err == nil || errors.Is(err, retry.ErrInterrupted) {
+				return DeadLetter, f, err == nil
+			}
+
+			t.lane.setUnwritten(fmt.Errorf("%w by topic %q; %s: %w", errDeadLetterPending, topic, retry.Advice(err), err))
+			err = fmt.Errorf("%w by topic %q; %s: %w", retry.ErrDeadLetter, topic, retry.Advice(err), err)
+			t.emit(f.event(events.HandlerFailed, attempt, err))
+			if f.Attempts == t.run.cfg.WriteAttempts || retry.IsInvalidRecord(err) {
+				f.Err = fmt.Errorf("%w; handler error: %w", err, original.Err)
+				break
+			}
+		}
+		if decision, ok := t.askOnFailure(f); !ok || decision != DeadLetter {
+			return decision, f, ok
+		}
+	}
+}
+
+// write makes one write attempt in a Concurrency slot.
+func (t *task) write(f *failure, write func(context.Context, retry.Write) error) error {
+	c := t.beginCall(f.Records, memberCall)
+	if c == nil {
+		return retry.ErrInterrupted
+	}
+	defer c.finish()
+	return write(&callstate.Untracked{Context: c}, retry.Write{
+		Source: t.lane.of.id, Cause: f.Err,
+		Records: func(ctx context.Context) []*kgo.Record {
+			_, loan := f.span.Lend(ctx, f.Records)
+			return loan.Records()
+		},
+		Sleep: func(d time.Duration) bool { return t.sleep(d) },
+	})
+}
