@@ -30,6 +30,9 @@
 //
 //	go test -tags synctests ./...
 //
+// If an assignor fails, the group keeps consuming, and the cause is logged when
+// the test ends. [Kafka.FailOnFallback] fails the test instead.
+//
 // # Restrictions of virtual time
 //
 // All goroutines of the test share a [testing/synctest] clock. It advances

@@ -25,11 +25,13 @@ func Test(t *testing.T, f func(t *testing.T, kafka *Kafka)) {
 // Kafka is an in-memory cluster with one broker, based on franz-go's kfake. Its
 // methods fail the test on error, and must be called from the test's goroutine.
 type Kafka struct {
-	t       *testing.T
+	t       testing.TB
 	cluster *kafkatest.Cluster
 	client  *kgo.Client // created on first use
 
 	topics map[string]topic // as cached by client
+
+	failOnFallback bool
 }
 
 // A topic's value changes when it gets more partitions or is recreated.
@@ -37,6 +39,12 @@ type topic struct {
 	id         [16]byte
 	partitions int
 }
+
+// FailOnFallback fails the test, when it ends, if a member that this Kafka
+// started has emitted [member.EventFallback]: its assignor, OnPlan or Weights
+// failed. By default the cause is only logged, and because the group keeps
+// consuming, a test can pass with a broken assignor. A veto is not a fallback.
+func (k *Kafka) FailOnFallback() { k.failOnFallback = true }
 
 // Fake returns the underlying kfake cluster, for injecting faults, moving
 // partitions, inspecting groups or adding brokers (AddNode). kfake has no

@@ -108,8 +108,28 @@ func (k *Kafka) start(cfg member.Config, run func(context.Context, *Member) erro
 		defer close(m.done)
 		m.err = run(ctx, m)
 	}()
-	k.t.Cleanup(func() { _ = m.Stop() })
+	k.t.Cleanup(func() {
+		k.t.Helper()
+		_ = m.Stop()
+		m.reportFallbacks()
+	})
 	return m
+}
+
+// reportFallbacks reports each cause once, whichever logger the member has.
+func (m *Member) reportFallbacks() {
+	m.kafka.t.Helper()
+	report := m.kafka.t.Logf
+	if m.kafka.failOnFallback {
+		report = m.kafka.t.Errorf
+	}
+	reported := map[string]bool{}
+	for _, e := range m.Events() {
+		if e.Kind == member.EventFallback && !reported[e.Err.Error()] {
+			reported[e.Err.Error()] = true
+			report("membertest: fallback in generation %d of group %q: %v", e.Generation, m.cfg.Group, e.Err)
+		}
+	}
 }
 
 // Stop shuts the member down gracefully by canceling the context of RunUntil,
