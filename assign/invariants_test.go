@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/assign/assigntest"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
@@ -44,6 +46,23 @@ func everyAssignor() []guarantees {
 	}
 }
 
+func TestAssignorContract(t *testing.T) {
+	for _, a := range everyAssignor() {
+		t.Run(a.Name(), func(t *testing.T) {
+			options := []assigntest.Option{
+				assigntest.Histories(40), assigntest.Label("tier", "", "gold", "silver"), assigntest.Label("priority", "", "-1", "2"),
+			}
+			if slices.Contains([]string{"range", "roundrobin", "keep"}, a.Name()) {
+				options = append(options, assigntest.IgnoreDraining())
+			}
+			for r := range randomtest.Cases(t, 1) {
+				assigntest.Check(t, a.Assignor, append(options, assigntest.Seed(r.Uint64()))...)
+			}
+		})
+	}
+}
+
+// The built-in assignors promise more than the contract, and accept groups that no leader produces.
 func TestAssignorGuarantees(t *testing.T) {
 	assignors := everyAssignor()
 	for r := range randomtest.Cases(t, 400) {
