@@ -2,6 +2,7 @@ package assign_test
 
 import (
 	"fmt"
+	"log"
 	"maps"
 	"slices"
 	"strings"
@@ -39,27 +40,50 @@ func ExamplePartial() {
 }
 
 // Only some partitions receive writes, as in Grafana Tempo. Each member gets an
-// even share of those, and the idle ones still have an owner. Call Replan when
-// the active set changes.
-func ExampleBalanced_activePartitions() {
-	active := []int32{0, 1}
+// even share of those. Inactive partitions may still have a backlog, so they are
+// spread separately. Call Replan when the active set changes.
+func ExampleNew_activePartitions() {
+	active := func(partition int32) bool { return partition%5 == 0 }
 	assignor := assign.New("active", func(g assign.Group) (assign.Plan, error) {
-		g = g.Clone()
-		for i := range g.Topics {
-			g.Topics[i].Weights = make([]float64, g.Topics[i].Partitions)
-			for p := range g.Topics[i].Partitions {
-				if slices.Contains(active, p) {
-					g.Topics[i].Weights[p] = 1
+		plan := assign.NewPlan(g)
+		for _, topic := range g.Topics {
+			var owners, draining []string
+			for _, m := range g.Members {
+				if !slices.Contains(m.Topics, topic.Name) {
+					continue
+				}
+				if m.Draining {
+					draining = append(draining, m.ID)
+				} else {
+					owners = append(owners, m.ID)
 				}
 			}
+			if len(owners) == 0 {
+				owners = draining
+			}
+			slices.Sort(owners)
+			next := map[bool]int{} // one round-robin for active partitions, and one for the others
+			for p := range topic.Partitions {
+				isActive := active(p)
+				plan.Give(owners[next[isActive]%len(owners)], topic.Name, p)
+				next[isActive]++
+			}
 		}
-		return assign.Balanced{}.Assign(g)
+		return plan, nil
 	})
 
-	plan, _, err := assign.Settle(twoMembers(assign.Topic{Name: "traces", Partitions: 8}), assignor, 0)
-	owners := plan.Assignment.Owners()["traces"]
-	fmt.Println(owners[0] != owners[1], len(owners), err)
-	// Output: true 8 <nil>
+	plan, _, err := assign.Settle(twoMembers(assign.Topic{Name: "traces", Partitions: 1000}), assignor, 0)
+	if err != nil {
+		log.Fatal(err)
+	}
+	for _, id := range plan.Assignment.Members() {
+		all := plan.Assignment[id][0].Partitions
+		inactive := slices.DeleteFunc(slices.Clone(all), active)
+		fmt.Println(id, "has", len(all)-len(inactive), "active and", len(inactive), "inactive partitions")
+	}
+	// Output:
+	// a has 100 active and 400 inactive partitions
+	// b has 100 active and 400 inactive partitions
 }
 
 // Each tenant has several topics, as in the OpenTelemetry Collector, and every

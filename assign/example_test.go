@@ -74,9 +74,12 @@ func ExampleMember() {
 // A hot standby: each topic goes to the subscriber with the lowest number in its "priority" label.
 func ExampleNew() {
 	priority := func(m assign.Member) int {
+		if m.Draining {
+			return math.MaxInt // last
+		}
 		n, err := strconv.Atoi(m.Labels["priority"])
-		if err != nil || m.Draining {
-			return math.MaxInt // unlabeled and draining members come last
+		if err != nil {
+			return math.MaxInt - 1 // after all labeled members
 		}
 		return n
 	}

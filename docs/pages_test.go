@@ -54,6 +54,8 @@ func pages(t *testing.T) map[string]string {
 var imports = map[string]string{
 	"act":        "github.com/groupkit/groupkit/inspect/act",
 	"assign":     "github.com/groupkit/groupkit/assign",
+	"assigntest": "github.com/groupkit/groupkit/assign/assigntest",
+	"maps":       "maps",
 	"cmp":        "cmp",
 	"context":    "context",
 	"errors":     "errors",
@@ -73,6 +75,7 @@ var imports = map[string]string{
 	"sql":        "database/sql",
 	"transact":   "github.com/groupkit/groupkit/member/transact",
 	"strconv":    "strconv",
+	"strings":    "strings",
 	"syscall":    "syscall",
 	"testing":    "testing",
 	"time":       "time",
@@ -101,6 +104,7 @@ var (
 	db        *sql.DB
 	t         *testing.T
 	config    member.Config
+oldBalancer kgo.GroupBalancer
 	standby   assign.Assignor
 	m         *member.Member
 	in        *inspect.Inspector
