@@ -104,13 +104,15 @@ fuzz: ## random tests and fuzz targets with new inputs, FUZZTIME=10s each; ONLY=
 
 # The components whose tests must kill 80% of their mutants, and the parts of consume whose tests must.
 MUTATED := $(addprefix ./member/internal/,commit lease session election retry handover warmup planner)
-MUTATED_PARTS := queue.go fetch_state.go offsets.go gate.go drain_status.go seek.go
+MUTATED_PARTS := queue.go offsets.go gate.go drain_status.go seek.go
 
 mutate: ## mutation testing of member's components; PKG=./member/internal/lease selects one, FILES=keeper.go its files, WORKERS= the mutants tested at a time
 ifdef PKG
 	FILES='$(FILES)' scripts/mutate.sh $(PKG)
 else
-	FILES='$(MUTATED_PARTS)' scripts/mutate.sh ./member/internal/consume; parts=$$?; scripts/mutate.sh $(MUTATED) && exit $$parts
+	FILES='$(MUTATED_PARTS)' scripts/mutate.sh ./member/internal/consume; parts=$$?; \
+	  FILES=cursor.go scripts/mutate.sh ./member/internal/fetch || parts=1; \
+	  scripts/mutate.sh $(MUTATED) && exit $$parts
 endif
 
 integration: ## tests on a real Kafka in containers
