@@ -82,8 +82,8 @@ type Balanced struct {
 
 	// MaxMoves limits how many partitions change owner in one plan; 0 means no
 	// limit. Partitions move off the most loaded members first, and later
-	// rebalances make the remaining moves. The limit does not apply to moves that
-	// a constraint requires, such as [Member.MaxPartitions].
+	// rebalances make the remaining moves; see [Plan.Postponed]. The limit does not
+	// apply to moves that a constraint requires, such as [Member.MaxPartitions].
 	MaxMoves int
 
 	// IgnoreTopics balances only each member's total load. By default, Balanced

@@ -29,6 +29,7 @@ func (p *problem) limitMoves(limit int, uniform, force bool) {
 			l.do(mv)
 		}
 	}
+	p.postponed = l.pending
 	for _, list := range l.from {
 		for _, mv := range list {
 			p.placed[mv.lane][mv.unit] = mv.owner

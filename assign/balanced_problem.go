@@ -30,6 +30,7 @@ type problem struct {
 	owner        [][]int32   // lane → unit → current owner if still eligible, or unassigned
 	placed       [][]int32   // lane → unit → member: the result
 	unmet        []Unmet
+	postponed    int // see Plan.Postponed
 
 	claimed bool // at least one unit has an owner
 	caps    *caps
@@ -276,6 +277,7 @@ func (p *problem) plan() Plan {
 	plan := p.ix.plan(p.table())
 	p.reportCaps()
 	plan.Unmet = sortUnmet(p.unmet)
+	plan.Postponed = p.postponed
 	return plan
 }
 

@@ -1,14 +1,24 @@
 package assign
 
+import "slices"
+
 // LimitMoves wraps an assignor to limit how many partitions change owner in one
 // rebalance. The second argument is the limit; values below 1 mean 1. If the
 // assignor proposes more moves than that, the wrapper first moves partitions
 // off the members that have the most. Later rebalances make the remaining
-// moves. The wrapper keeps the assignor's name.
+// moves; see [Plan.Postponed]. The wrapper keeps the assignor's name.
 //
 // This also works for an assignor that ignores current ownership, such as
 // [Range]: each rebalance brings the group closer to that assignor's plan.
 // Partition counts can be uneven until the plan is reached.
+//
+// LimitMoves moves single partitions. If the assignor keeps topics
+// co-partitioned, equal partition numbers can be on different members until the
+// last move, and a join misses matches meanwhile. If that is not acceptable, use
+// [Balanced.CoPartition] with [Balanced.MaxMoves], which moves them together.
+//
+// If the assignor gives a member a partition that it refuses (see
+// [Member.Refused]), no owned partition with that number moves to that member.
 //
 // The limit does not apply to a partition that has no owner, or whose owner is
 // draining or no longer subscribes to the topic. Nor does it apply to an
@@ -34,11 +44,40 @@ func LimitMoves(a Assignor, most int) Assignor {
 				}
 			}
 		}
+		p.dropRefusedMoves()
 		p.limitMoves(max(most, 1), p.uniform(), true)
 		p.unmet = nil
 		limited := p.plan()
 		limited.Unmet, limited.Data = plan.Unmet, plan.Data
+		limited.Postponed += plan.Postponed
 		return limited, nil
 	}
 	return builtin{assignorFunc{a.Name(), limit}}
+}
+
+// dropRefusedMoves reverts the moves that the leader would undo because of a refusal. They would use up the
+// limit of every plan. Each lane must be one topic.
+func (p *problem) dropRefusedMoves() {
+	for m, member := range p.ix.members {
+		isPlaced := func(topic int, n int32) bool {
+			return n >= 0 && int(n) < len(p.placed[topic]) && p.placed[topic][n] == int32(m)
+		}
+		var numbers []int32
+		for _, refused := range member.Refused {
+			if t, known := p.ix.topicNumber[refused.Topic]; known {
+				for _, n := range refused.Partitions {
+					if isPlaced(t, n) && !slices.Contains(numbers, n) {
+						numbers = append(numbers, n)
+					}
+				}
+			}
+		}
+		for _, n := range numbers {
+			for t := range p.placed {
+				if isPlaced(t, n) && p.owner[t][n] != unassigned {
+					p.placed[t][n] = p.owner[t][n]
+				}
+			}
+		}
+	}
 }

@@ -27,6 +27,16 @@ type Plan struct {
 
 	// Partial allows the plan to leave partitions unassigned; see [Partial].
 	Partial bool `json:"partial,omitempty"`
+
+	// Postponed is the number of partitions whose move is left to later plans.
+	// [LimitMoves] and [Balanced.MaxMoves] set it.
+	//
+	// If it is positive, the leader of package member triggers another rebalance
+	// one ReplanInterval after this plan's moves and warm-ups have ended. It stops
+	// when a plan moves nothing, or when three in a row reach no lower number.
+	// AutoBalance and ReplanOnLoad continue their own rebalances at their own pace,
+	// and member.Balancer cannot trigger any.
+	Postponed int `json:"postponed,omitempty"`
 }
 
 // An Assignment maps member IDs to partitions. Assignments returned by this
