@@ -50,6 +50,8 @@ func BalancerEager() BalancerOption { return func(cfg *balancerConfig) { cfg.eag
 //
 //   - You need [Hooks.Replan], or a feature of [HooksConfig], such as Lead,
 //     OnPlan, weights or events.
+//   - The assignor can fail or limits its moves. A Balancer cannot trigger the
+//     rebalances that retry a plan or make postponed moves.
 //   - Other members of the group set [Config.WarmUp], and this client may
 //     become their leader.
 //   - A partition must never have two owners. With a Balancer, as with kgo's

@@ -113,9 +113,10 @@
 // A faulty assignor, hook or member cannot block the group:
 //
 //   - If an assignor or hook fails, panics, times out or returns an invalid
-//     plan, the leader falls back to assign.Keep: members keep their
-//     partitions, and unowned partitions go to the subscriber with the fewest.
-//     [EventFallback] gives the reason.
+//     plan, members keep their partitions. Unowned partitions go to the
+//     subscriber with the fewest, except that co-partitioned topics stay
+//     together. [EventFallback] gives the reason, and the leader retries with
+//     backoff.
 //   - Invalid topic names are removed from subscriptions.
 //   - A member whose metadata cannot be decoded is isolated: it gets no
 //     partitions, [EventIsolated] names it, and the rebalance continues for the

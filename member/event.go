@@ -37,6 +37,11 @@ const (
 	// their partitions in this rebalance. If the failure was only in obtaining
 	// partition weights (from Weights, or from the group's lag), the assignor
 	// still runs, with equal weights.
+	//
+	// The leader retries in a new rebalance, with a backoff that doubles from 10 s
+	// to 5 minutes, and [Health.Err] reports the failure meanwhile. Neither applies
+	// to missing weights with AutoBalance or ReplanOnLoad, which trigger their own
+	// rebalances.
 	EventFallback EventKind = "fallback"
 	// EventPlanned: the leader is sending the plan in Event.Plan. Event.Stats
 	// describes its balance and moves.

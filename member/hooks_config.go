@@ -149,7 +149,9 @@ type HooksConfig struct {
 	ReplanOnLoad LoadPolicy
 
 	// ReplanInterval is the minimum time between rebalances triggered by
-	// Replan. The default is 10 s.
+	// Replan. The default is 10 s. It is also the pause between the end of one
+	// plan's moves and the rebalance for its postponed moves; see
+	// [assign.Plan.Postponed].
 	ReplanInterval time.Duration
 
 	// PlanTimeout limits how long the leader takes to compute an assignment. It

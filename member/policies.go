@@ -79,6 +79,9 @@ const (
 	//     [assign.Member.Refused].
 	//
 	// With [assign.Balanced.CoPartition], the co-partitioned partitions move too.
+	// If the assignor ignores the request, as [assign.Range] does, the leader moves
+	// the partition together with the member's other partitions of the same number.
+	// If no member can take all that are co-partitioned, they stay.
 	StallRelease
 	// StallLeave cancels the handler's context, leaves the group, and makes Run
 	// return [ErrStalled]. Exit the process then, because the handler is hung.

@@ -2,6 +2,7 @@ package member_test
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"testing"
 	"time"
@@ -31,6 +32,13 @@ func TestStallReleaseMovesThePartitionOfAHandlerThatHonorsItsContext(t *testing.
 		time.Sleep(80 * time.Second)
 		if n := len(healthy.Handled()); n != 1 {
 			t.Errorf("the healthy member handled %d records, want 1", n)
+		}
+		if h := sick.Health(); !h.Ready() || !errors.Is(h.Err, member.ErrStalled) {
+			t.Errorf("got health %q during the refusal, want ready with ErrStalled", h)
+		}
+		time.Sleep(5 * time.Minute)
+		if err := sick.Health().Err; err != nil {
+			t.Errorf("got %v after the refusal, want no error", err)
 		}
 	})
 }

@@ -29,8 +29,8 @@ type JoinNote struct {
 	// Unstarted lists owned partitions that the member is not consuming yet, so that a warm-up gains nothing.
 	Unstarted Partitions `json:"unstarted,omitempty"`
 
-	// LoadRebalances counts the rebalances that the member's AutoBalance has triggered. Only observers
-	// read it. Unlike a flag, it still shows in later generations, and unlike assignment user data, it
+	// LoadRebalances counts the rebalances that the member has triggered for AutoBalance or postponed moves.
+	// Only observers read it. Unlike a flag, it still shows in later generations, and unlike assignment user data, it
 	// does not keep the group from migrating to KIP-848.
 	LoadRebalances int32 `json:"loadRebalances,omitempty"`
 }

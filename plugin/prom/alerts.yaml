@@ -34,3 +34,13 @@ groups:
           severity: ticket
         annotations:
           summary: Group {{ $labels.group }} did not handle some records ({{ $labels.kind }}).
+
+      # The leader retries at least every 5 minutes, so the counter keeps rising while the failure lasts.
+      # Summed, because the leader can change.
+      - alert: MemberAssignorFailing
+        expr: sum by (group) (increase(groupkit_fallbacks_total[7m])) > 0
+        for: 10m
+        labels:
+          severity: ticket
+        annotations:
+          summary: The assignor, OnPlan or Weights of group {{ $labels.group }} keeps failing, so partitions may be unbalanced or unassigned. The leader's log or Health().Err gives the cause.

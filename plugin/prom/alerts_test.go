@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 	"github.com/groupkit/groupkit/plugin/prom"
@@ -62,6 +63,16 @@ func (s *scene) fail(key kmsg.Key, err *kerr.Error) {
 func (s *scene) failAndDecide(decision member.Decision) {
 	s.handle = func(context.Context, *kgo.Record) error { return errors.New("down") }
 	s.cfg.OnFailure = func(context.Context, member.Failure) member.Decision { return decision }
+}
+
+func (s *scene) failAssignor(lasts time.Duration) {
+	end := time.Now().Add(lasts)
+	s.cfg.Protocols = []member.Protocol{{Assignor: assign.New("ring", func(g assign.Group) (assign.Plan, error) {
+		if time.Now().Before(end) {
+			return assign.Plan{}, errors.New("down")
+		}
+		return assign.Keep(g), nil
+	})}}
 }
 
 func (s *scene) pause(backlog int) {
@@ -157,7 +168,9 @@ func TestAlertsFireForStuckMembersOnly(t *testing.T) {
 				s.t.Fatal(err)
 			}
 		}, nil},
+		{"assignor fails briefly", func(s *scene) { s.failAssignor(2 * time.Minute) }, nil},
 
+		{"assignor keeps failing", func(s *scene) { s.failAssignor(time.Hour) }, []string{`alertname="MemberAssignorFailing"`}},
 		{"paused with a backlog", func(s *scene) { s.pause(10_000) }, []string{lagHigh}},
 		{"outage", func(s *scene) { s.failAndDecide(member.Retry) }, []string{blocked(member.BlockedByFailure)}},
 		{"outage with StallTimeout", func(s *scene) {

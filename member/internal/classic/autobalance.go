@@ -100,7 +100,7 @@ func (g *Group) checkLoad(t *term, s kgox.Settings, proposed *time.Time) error {
 	g.mu.Lock()
 	g.trigger.forLoad = true
 	g.mu.Unlock()
-	g.Replan(e.Reason)
+	g.replanForLoad(e.Reason)
 	return nil
 }
 

@@ -136,6 +136,7 @@ func (g *Group) elected(protocol groupmeta.Protocol) *planner.Rebalance {
 			in.Protocol.Assignor = owner.Unmeasured
 		}
 	}
+	in.ForLoad = g.trigger.byPolicy
 	in.Reasons, in.Recompute = g.trigger.take()
 	g.conversion.probe++ // a group with a leader is classic, whatever a pending probe returns
 	g.leading = g.planner.Begin(in)

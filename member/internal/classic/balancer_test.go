@@ -53,8 +53,35 @@ func TestATermStartsOnlyIfThePlanWasAdopted(t *testing.T) {
 
 func TestAFallbackPlanStartsATerm(t *testing.T) {
 	l := newLeader(t, Config{Planner: planner.Config{OnPlan: func(context.Context, planner.Proposal) (assign.Plan, error) { return assign.Plan{}, errors.New("no") }}})
-	l.rebalance(4, l.member("me"))
-	l.wantAdopted(true)
+	l.want(l.rebalance(2, l.member("me")), owners{"me": {0, 1}}, true)
+	if l.terms.pending == nil || l.PlanFailure() == nil {
+		t.Errorf("got the term %v and the failure %v, want both", l.terms.pending, l.PlanFailure())
+	}
+}
+
+// Observers take a rebalance for routine if the leader counts it.
+func TestPostponedMovesAreCountedAndLeaveLoadPoliciesTheirPace(t *testing.T) {
+	for name, c := range map[string]struct {
+		requests []func(*Group, string)
+		want     int32 // follow-ups
+	}{
+		"Replan":      {[]func(*Group, string){(*Group).Replan}, 1},
+		"load policy": {[]func(*Group, string){(*Group).replanForLoad}, 0},
+		"both":        {[]func(*Group, string){(*Group).Replan, (*Group).replanForLoad}, 1},
+	} {
+		l := newLeader(t, Config{})
+		l.use(groupmeta.Protocol{Name: "balanced", Cooperative: true, Assignor: assign.Balanced{MaxMoves: 1}})
+		l.rebalance(4, l.member("me"), l.member("you"))
+		for _, request := range c.requests {
+			request(l.Group, "uneven")
+		}
+		l.plan(4, l.member("me", 0, 1, 2, 3), l.member("you")) // interrupted
+		kept := l.rebalance(4, l.member("me", 0, 1, 2, 3), l.member("you"))
+		l.rebalance(4, l.member("me", kept["me"]...), l.member("you"))
+		if got := l.joinNote().LoadRebalances; got != c.want || l.trigger.atAttach != (c.want > 0) {
+			t.Errorf("%s: got a follow-up %t and the count %d, want %d follow-ups", name, l.trigger.atAttach, got, c.want)
+		}
+	}
 }
 
 // For a standard protocol, nothing reveals that the coordinator kept its stored assignment.

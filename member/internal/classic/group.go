@@ -1,6 +1,7 @@
 package classic
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -29,7 +30,7 @@ import (
 // Config configures a Group. See member.HooksConfig for the fields of the same name.
 type Config struct {
 	Protocols []groupmeta.Protocol
-	Planner   planner.Config // without Events, Panicked and WeightsName
+	Planner   planner.Config // without Events, Panicked, WeightsName, MoveInterval and WatchesLoad
 	Traits    []byte         // encoded
 	JoinData  func() []byte  // may be nil
 
@@ -152,6 +153,8 @@ func New(cfg Config) *Group {
 	if cfg.Owner != nil && cfg.Owner.AutoBalance != nil {
 		plan.Measured, plan.WeightsName = g.measuredWeights, "AutoBalance"
 	}
+	plan.MoveInterval = cmp.Or(cfg.ReplanInterval, defaultReplanInterval)
+	plan.WatchesLoad = plan.Measured != nil || cfg.ReplanOnLoad.Every > 0
 	g.planner = planner.New(plan)
 	return g
 }
@@ -315,4 +318,12 @@ func (g *Group) IsEager() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.membership.eager
+}
+
+// PlanFailure returns why the group's assignment is a fallback, or nil. Only the leader knows.
+func (g *Group) PlanFailure() error {
+	if r := g.lastAdopted(); r != nil {
+		return r.Failure()
+	}
+	return nil
 }

@@ -28,6 +28,7 @@ type trigger struct {
 	at        time.Time   // when timer fires
 	reasons   []string
 	recompute bool      // see planner.Input
+	byPolicy  bool      // see planner.Input.ForLoad
 	replanned time.Time // when Replan last triggered a rebalance
 
 	forLoad        bool  // AutoBalance has requested the next rebalance
@@ -36,7 +37,7 @@ type trigger struct {
 
 // countJoin is called before each JoinGroup, and returns loadRebalances.
 func (t *trigger) countJoin() int32 {
-	if t.forLoad {
+	if t.forLoad || slices.Contains(t.reasons, planner.ReasonPostponed) {
 		t.forLoad = false
 		t.loadRebalances++
 	}
@@ -49,10 +50,18 @@ func (t *trigger) addReason(reason string) {
 	}
 }
 
+// requestPlan makes the next rebalance compute a new plan. The user's request outranks a load policy's.
+func (t *trigger) requestPlan(byPolicy bool) {
+	byUser := t.recompute && !t.byPolicy
+	t.byPolicy = byPolicy && !byUser
+	t.recompute = true
+}
+
 // take hands the pending requests to the current rebalance.
 func (t *trigger) take() (reasons []string, recompute bool) {
 	reasons, recompute = t.reasons, t.recompute
 	t.reasons, t.recompute, t.forLoad = nil, false, false
+	t.byPolicy = false
 	return reasons, recompute
 }
 
@@ -60,7 +69,10 @@ func (t *trigger) take() (reasons []string, recompute bool) {
 func (t *trigger) restore(r *planner.Rebalance) {
 	since := t.reasons
 	reasons, recompute := r.Trigger()
-	t.reasons, t.recompute = reasons, t.recompute || recompute
+	t.reasons = reasons
+	if recompute {
+		t.requestPlan(r.IsForLoad())
+	}
 	for _, reason := range since {
 		t.addReason(reason)
 	}
@@ -117,11 +129,16 @@ func (g *Group) Rejoin(reason string) {
 }
 
 // Replan implements member.Hooks.Replan.
-func (g *Group) Replan(reason string) {
+func (g *Group) Replan(reason string) { g.replan(reason, false) }
+
+// replanForLoad is Replan for AutoBalance and ReplanOnLoad.
+func (g *Group) replanForLoad(reason string) { g.replan(reason, true) }
+
+func (g *Group) replan(reason string, byPolicy bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.trigger.addReason(reason)
-	g.trigger.recompute = true
+	g.trigger.requestPlan(byPolicy)
 	next := g.trigger.replanned.Add(cmp.Or(g.cfg.ReplanInterval, defaultReplanInterval))
 	g.triggerLocked(max(0, time.Until(next)), "")
 }
@@ -152,7 +169,7 @@ func (g *Group) watchLoad(t *term, s kgox.Settings) {
 			t.Emit(events.Event{Kind: events.LoadUnknown, Err: fmt.Errorf("cannot determine the load: %w", err)})
 		default:
 			if imbalance := replan.Imbalance(group, r.Sent()); watch.Check(imbalance, r.Sent().Assignment) {
-				g.Replan(fmt.Sprintf("the highest member load is %.2f times the lower bound", imbalance))
+				g.replanForLoad(fmt.Sprintf("the highest member load is %.2f times the lower bound", imbalance))
 			}
 		}
 	}

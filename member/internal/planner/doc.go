@@ -10,7 +10,8 @@
 // No partition is assigned while another member may still own it. It is withheld,
 // and the next rebalance completes the same target without calling user code again.
 // A partition whose next owner warms up first stays with its owner until that member is ready.
-// [Rebalance.FollowUps] lists the rebalances that the leader has to trigger itself.
+// [Rebalance.FollowUps] lists the rebalances that the leader has to trigger itself. They
+// include the retries of a failed plan, and the moves that a plan has postponed.
 //
 // kgo's group goroutine drives a Rebalance. Once planned it is immutable, and any
 // goroutine may read it. The planner sends Metadata requests, but never joins, syncs or

@@ -2,7 +2,6 @@ package planner
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -28,7 +27,7 @@ func (r *Rebalance) useMeasured(limit time.Duration) (restore func()) {
 		return in, err
 	})
 	if err != nil {
-		r.fallBack(fmt.Errorf("assigning without weights: %w", err))
+		r.omitWeights(err)
 		return func() {}
 	}
 	members := r.group.Members

@@ -49,6 +49,11 @@ type Config struct {
 	Hold        Hold
 	PlanTimeout time.Duration
 
+	// MoveInterval is the time from the end of one plan's moves to the rebalance for those that it postponed.
+	MoveInterval time.Duration
+	// WatchesLoad means that AutoBalance or ReplanOnLoad is on.
+	WatchesLoad bool
+
 	// HonorRefusals moves partitions away from members that refuse them, even if the assignor does not.
 	HonorRefusals bool
 
@@ -61,6 +66,7 @@ type Planner struct {
 	cfg                             Config
 	weights, load, assignor, onPlan *safecall.Guard
 	counts                          partitionCounts
+	retries                         retryBackoff // used only by kgo's group goroutine
 }
 
 // New returns a planner.

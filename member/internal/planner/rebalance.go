@@ -23,6 +23,7 @@ type Input struct {
 
 	Reasons   []string // why this member triggered the rebalance
 	Recompute bool     // compute a new target even if the previous one is incomplete
+	ForLoad   bool     // AutoBalance or ReplanOnLoad requested that
 	// Unmeasured means that Config.Measured is not used.
 	Unmeasured bool
 	// Passive means that the leader cannot trigger rebalances, so nothing may wait for a FollowUp.
@@ -76,6 +77,10 @@ type Rebalance struct {
 	encoded     groupmeta.Assignments
 	sentAt      time.Time // just before SyncGroup
 	unconfirmed []string  // topics whose partition count no broker confirmed
+
+	failure     error // see Failure
+	retryDelay  time.Duration
+	convergence convergence
 
 	withheldForIsolated bool
 }
@@ -157,9 +162,12 @@ func (r *Rebalance) BalanceOrError(partitions map[string]int32) (kgo.IntoSyncAss
 	if r.completes(previous) {
 		r.target, r.group.Topics = previous.target, previous.group.Topics // with the weights that it was made for
 		revoked = len(previous.warm.keeping) == 0
+		r.convergence = previous.convergence
 	} else {
 		r.restoreAfterPause(previous)
 		r.target = r.decideAroundWarmUps()
+		r.convergence = r.converge(previous)
+		r.retryDelay = r.planner.retries.next(r.failure, time.Now())
 	}
 	r.sent = r.target
 	r.sent.Assignment = maps.Clone(r.target.Assignment)

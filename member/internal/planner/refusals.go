@@ -43,36 +43,82 @@ func ignoredRefusals(g assign.Group, plan assign.Plan) (list []refusal) {
 	return list
 }
 
+// A unit is a list of partitions with the same number. It moves as a whole, because a join may rely on that.
+type unit []kgox.TopicPartition
+
+// unitOf returns the partitions in list that have the given number.
+func unitOf(list []assign.TopicPartitions, number int32) (u unit) {
+	for _, tp := range list {
+		if slices.Contains(tp.Partitions, number) {
+			u = append(u, kgox.TP(tp.Topic, number))
+		}
+	}
+	return u
+}
+
+// suits reports whether m subscribes to all partitions of u, and refuses none.
+func (u unit) suits(m *assign.Member) bool {
+	return !slices.ContainsFunc(u, func(tp kgox.TopicPartition) bool { return !canOwn(m, tp) })
+}
+
+func (u unit) isOwnedBy(m *assign.Member) bool {
+	return !slices.ContainsFunc(u, func(tp kgox.TopicPartition) bool { return !groupmeta.Contains(m.Owned, tp.Topic, tp.Partition) })
+}
+
+func (u unit) move(a assign.Assignment, from, to string) {
+	for _, tp := range u {
+		if take(a, from, tp) {
+			give(a, to, tp)
+		}
+	}
+}
+
 // moveRefused reassigns the refused partitions, and adds those that nobody can take to Plan.Unmet.
 func moveRefused(g assign.Group, plan *assign.Plan, refused []refusal) {
 	a := plan.Assignment
+	planned := a.Owners()
 	for _, r := range refused {
-		to := receiver(g, a, r.TopicPartition)
+		from := r.member.ID
+		moving := unitOf(a[from], r.Partition)
+		if !slices.Contains(moving, r.TopicPartition) {
+			continue // it has moved with another refused partition
+		}
+		to := receiver(g, a, moving)
+		if to == "" { // partitions that share the member by chance must not prevent the move
+			moving = slices.DeleteFunc(moving, func(tp kgox.TopicPartition) bool { return splitsAny(planned[r.Topic], planned[tp.Topic]) })
+			to = receiver(g, a, moving)
+		}
 		if to == "" {
 			plan.Unmet = append(plan.Unmet, assign.Unmet{Topic: r.Topic, Partition: r.Partition, Constraint: assign.ConstraintRefused,
 				Reason: "every other subscriber is full or refuses it"})
 			continue
 		}
-		if take(a, r.member.ID, r.TopicPartition) {
-			give(a, to, r.TopicPartition)
-			if back, ok := exchange(r.member, a, to); ok && take(a, to, back) {
-				give(a, r.member.ID, back)
-			}
-		}
+		moving.move(a, from, to)
+		exchange(r.member, a, to, len(moving)).move(a, to, from)
 	}
 	a.Sort()
 }
 
-// receiver returns the subscriber with the fewest partitions that can take tp, or "".
-func receiver(g assign.Group, a assign.Assignment, tp kgox.TopicPartition) string {
+// splitsAny reports whether some partition number has different owners in two topics.
+func splitsAny(owners, others map[int32]string) bool {
+	for n, owner := range owners {
+		if other, assigned := others[n]; assigned && other != owner {
+			return true
+		}
+	}
+	return false
+}
+
+// receiver returns the member with the fewest partitions that can take u, or "".
+func receiver(g assign.Group, a assign.Assignment, u unit) string {
 	best, fewest := "", 0
 	for i := range g.Members {
 		m := &g.Members[i]
-		if m.Draining || groupmeta.Contains(m.Refused, tp.Topic, tp.Partition) || !slices.Contains(m.Topics, tp.Topic) {
+		if m.Draining || !u.suits(m) {
 			continue
 		}
 		n := a.Count(m.ID)
-		if m.MaxPartitions > 0 && n >= int(m.MaxPartitions) {
+		if m.MaxPartitions > 0 && n+len(u) > int(m.MaxPartitions) {
 			continue
 		}
 		if best == "" || n < fewest || n == fewest && m.ID < best {
@@ -82,25 +128,21 @@ func receiver(g assign.Group, a assign.Assignment, tp kgox.TopicPartition) strin
 	return best
 }
 
-// exchange returns a partition that m owns and that the plan moves to other, if m should keep it to
-// even out the counts.
-func exchange(m *assign.Member, a assign.Assignment, other string) (kgox.TopicPartition, bool) {
-	if a.Count(other) <= a.Count(m.ID)+1 {
-		return kgox.TopicPartition{}, false
-	}
+// exchange returns at most limit partitions that m owns and that the plan moves to other, if m should keep
+// them to even out the counts.
+func exchange(m *assign.Member, a assign.Assignment, other string, limit int) unit {
+	limit = min(limit, a.Count(other)-a.Count(m.ID)-1)
 	for _, gets := range a[other] {
-		for _, owned := range m.Owned {
-			if owned.Topic != gets.Topic || !slices.Contains(m.Topics, owned.Topic) {
+		for _, n := range gets.Partitions {
+			if !groupmeta.Contains(m.Owned, gets.Topic, n) {
 				continue
 			}
-			for _, n := range gets.Partitions {
-				if slices.Contains(owned.Partitions, n) && !groupmeta.Contains(m.Refused, gets.Topic, n) {
-					return kgox.TP(gets.Topic, n), true
-				}
+			if u := unitOf(a[other], n); len(u) <= limit && u.isOwnedBy(m) && u.suits(m) {
+				return u
 			}
 		}
 	}
-	return kgox.TopicPartition{}, false
+	return nil
 }
 
 // give assigns a partition to a member.

@@ -167,13 +167,45 @@ func TestARefusedPartitionGoesToTheMemberWithTheFewestAndKeepsTheGroupBalanced(t
 	}
 }
 
-func TestARefusalMovesOnlyThePartitionOfItsTopic(t *testing.T) {
-	g := refusingGroup([]string{"s", "t"})
-	g.Members = g.Members[:2]
-	g.Members[1].Owned = []assign.TopicPartitions{{Topic: "s", Partitions: []int32{2, 3}}, {Topic: "t", Partitions: []int32{2, 3}}}
-	plan, err := assignHonoringRefusals(g, sharing{})
-	if got, want := fmt.Sprint(plan.Assignment["a"]), fmt.Sprint(append([]assign.TopicPartitions{{Topic: "s", Partitions: []int32{0, 1}}}, inT(1)...)); err != nil || got != want {
-		t.Errorf("got %s for a and error %v, want %s", got, err, want)
+// Member a owns partitions 0 and 1 of topics s and t, and refuses t[0]. The assignor gives b the rest.
+func TestRefusalMovesEqualPartitionNumbersTogether(t *testing.T) {
+	for name, c := range map[string]struct {
+		s, t  []int32 // planned for a
+		limit int32   // b's MaxPartitions
+		want  string  // for a
+	}{
+		"pair":                    {s: []int32{0, 1}, t: []int32{0, 1}, want: "[{s [1]} {t [1]}]"},
+		"no pair":                 {s: []int32{1, 2}, t: []int32{0, 1}, want: "[{s [1 2]} {t [1]}]"},
+		"in exchange for a pair":  {s: []int32{0, 2}, t: []int32{0, 2}, want: "[{s [1 2]} {t [1 2]}]"},
+		"no room for the pair":    {s: []int32{0, 1}, t: []int32{0, 1}, limit: 5, want: "[{s [0 1]} {t [0 1]}]"},
+		"no room, pair by chance": {s: []int32{0, 1, 2}, t: []int32{0, 1}, limit: 4, want: "[{s [0 1 2]} {t [1]}]"},
+	} {
+		g := refusingGroup([]string{"s", "t"})
+		g.Members = g.Members[:2]
+		g.Members[1].MaxPartitions = c.limit
+		plan, err := assignHonoringRefusals(g, assign.New("fixed", func(assign.Group) (plan assign.Plan, _ error) {
+			for topic, numbers := range map[string][]int32{"s": c.s, "t": c.t} {
+				for n := range int32(4) {
+					plan.Give("b", topic, n)
+				}
+				for _, n := range numbers {
+					plan.Move(topic, n, "a")
+				}
+			}
+			return plan, nil
+		}))
+		if got := fmt.Sprint(plan.Assignment["a"]); err != nil || got != c.want {
+			t.Errorf("%s: got %s for a and error %v, want %s", name, got, err, c.want)
+		}
+	}
+}
+
+func TestRefusalDoesNotLeaveHalfAPairWaitingForAWarmUp(t *testing.T) {
+	r := &Rebalance{group: refusingGroup([]string{"s", "t"}), in: Input{Protocol: cooperative(sharing{})}}
+	r.warm.add(&r.group.Members[1], memberbytes.JoinNote{Warms: true})
+	sent := r.delayForWarmUps(assign.Plan{Assignment: assign.Assignment{"b": r.group.Members[0].Owned}})
+	if got, want := fmt.Sprint(sent.Assignment["b"]), "[{s [0]} {t [0]}]"; got != want {
+		t.Errorf("got %s moving at once, want %s", got, want)
 	}
 }
 

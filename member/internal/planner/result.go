@@ -17,6 +17,9 @@ import (
 // Trigger returns the Reasons and Recompute of the rebalance's input.
 func (r *Rebalance) Trigger() (reasons []string, recompute bool) { return r.in.Reasons, r.in.Recompute }
 
+// IsForLoad returns Input.ForLoad.
+func (r *Rebalance) IsForLoad() bool { return r.in.ForLoad }
+
 // Info returns the group, generation and leader of the rebalance.
 func (r *Rebalance) Info() kgo.BalanceInfo { return r.info }
 
@@ -76,6 +79,10 @@ func (r *Rebalance) FollowUps(heartbeat time.Duration) (list []FollowUp) {
 	}
 	if end, holds := r.firstHoldEnd(); holds {
 		list = append(list, FollowUp{max(0, time.Until(end)), "the hold on a departed member's partitions expired"})
+	}
+	if next, needed := r.unfinished(); needed {
+		next.After = max(next.After, heartbeat)
+		list = append(list, next)
 	}
 	return list
 }

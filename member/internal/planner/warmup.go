@@ -133,11 +133,20 @@ func (r *Rebalance) delayForWarmUps(target assign.Plan) assign.Plan {
 	delayed := make(map[kgox.TopicPartition]string)
 	for next, timeout := range w.able {
 		byOwner := make(map[string]memberbytes.Partitions)
+		// A refused partition moves at once, and takes equal numbers along to keep topics co-partitioned.
+		followsRefused := func(owner string, p int32) bool {
+			return slices.ContainsFunc(index[owner].Refused, func(refused assign.TopicPartitions) bool {
+				return slices.Contains(refused.Partitions, p) && groupmeta.Contains(target.Assignment[next], refused.Topic, p)
+			})
+		}
 		for _, list := range target.Assignment[next] {
 			for _, p := range list.Partitions {
 				owner := owners[list.Topic][p]
 				if owner == "" || owner == next || r.restored[owner] || !canOwn(index[owner], kgox.TP(list.Topic, p)) {
 					continue // nobody is consuming it, so waiting would gain nothing
+				}
+				if followsRefused(owner, p) {
+					continue
 				}
 				if byOwner[owner] == nil {
 					byOwner[owner] = make(memberbytes.Partitions)

@@ -1,0 +1,90 @@
+package planner
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/groupkit/groupkit/member/internal/events"
+)
+
+// ReasonPostponed is the Reason of the FollowUp for postponed moves.
+const ReasonPostponed = "making postponed partition moves"
+
+const (
+	// A failed plan is retried in a rebalance, because user code may have side effects or need new JoinData.
+	// The alert MemberAssignorFailing relies on maxRetryDelay.
+	minRetryDelay = 10 * time.Second
+	maxRetryDelay = 5 * time.Minute
+
+	// maxFutileSteps is how many plans in a row may fail to reduce the postponed moves. One is not
+	// conclusive, because a heuristic or new weights can change the final assignment.
+	maxFutileSteps = 3
+)
+
+// A retryBackoff spaces out the retries of a failed plan. It depends on time and not on the number of
+// failures, so that a burst of joins does not delay the recovery.
+type retryBackoff struct {
+	failingSince time.Time // zero if the last plan succeeded
+}
+
+// next records the outcome of a plan, and returns the delay before its retry.
+func (b *retryBackoff) next(failure error, now time.Time) time.Duration {
+	if failure == nil {
+		b.failingSince = time.Time{}
+		return 0
+	}
+	b.failingSince = cmp.Or(b.failingSince, now)
+	return min(max(now.Sub(b.failingSince), minRetryDelay), maxRetryDelay)
+}
+
+// A convergence tracks a series of plans that postpone moves. The zero value means that none are postponed.
+type convergence struct {
+	fewest int // the lowest Plan.Postponed of the series
+	futile int // plans since that one
+}
+
+func (c convergence) continues() bool { return c.fewest > 0 && c.futile < maxFutileSteps }
+
+// converge returns the series that r's new target belongs to. previous may be nil.
+func (r *Rebalance) converge(previous *Rebalance) convergence {
+	postponed := r.target.Postponed
+	if postponed <= 0 || r.target.Assignment.Equal(r.group.Ownership()) {
+		return convergence{} // the next plan would move nothing
+	}
+	if previous == nil || r.hasNewInput() {
+		return convergence{fewest: postponed}
+	}
+	series := previous.convergence
+	switch {
+	case r.in.ForLoad && !series.continues():
+		return convergence{} // the load policy decides whether more moves are worthwhile
+	case series.fewest == 0 || postponed < series.fewest:
+		return convergence{fewest: postponed}
+	}
+	series.futile++
+	return series
+}
+
+// hasNewInput reports whether the group has changed since the previous rebalance, or the user called Replan.
+func (r *Rebalance) hasNewInput() bool {
+	replanned := r.in.Recompute && !r.in.ForLoad
+	return replanned || slices.ContainsFunc(r.causes, func(c events.Cause) bool {
+		return c.Kind != events.CauseForced && c.Kind != events.CauseRevoked && c.Kind != events.CauseUnknown
+	})
+}
+
+// unfinished returns the rebalance that retries a failed plan or makes postponed moves, if one is needed.
+func (r *Rebalance) unfinished() (FollowUp, bool) {
+	switch {
+	case !r.IsComplete() || r.pause.active(): // another rebalance comes first
+	case r.failure != nil:
+		return FollowUp{r.retryDelay, "retrying the assignment after a fallback"}, true
+	case r.convergence.continues():
+		return FollowUp{r.planner.cfg.MoveInterval, ReasonPostponed}, true
+	}
+	return FollowUp{}, false
+}
+
+// Failure returns why the plan is a fallback that the leader will retry, or nil.
+func (r *Rebalance) Failure() error { return r.failure }

@@ -1,0 +1,117 @@
+package planner
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/memberbytes"
+)
+
+var errUnavailable = errors.New("unavailable")
+
+func TestFallbackIsRetriedWithBackoff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var failure error
+		l := newLeader(t, Config{})
+		l.protocol = cooperative(assign.New("ring", func(g assign.Group) (assign.Plan, error) { return assign.Keep(g), failure }))
+		for range 2 { // a success resets the backoff
+			failure = errUnavailable
+			for _, seconds := range []time.Duration{10, 10, 20, 40, 80, 160, 300, 300} {
+				l.rebalance(1, l.member("me", 0))
+				l.rebalance(1, l.member("me", 0), l.member("you")) // does not raise the backoff
+				l.wantFollowUpsAfter(seconds * time.Second)
+				time.Sleep(seconds * time.Second)
+			}
+			failure = nil
+			l.rebalance(1, l.member("me", 0))
+			l.wantFollowUp(false)
+		}
+	})
+}
+
+func TestFallbackCausesThatAreRetried(t *testing.T) {
+	onPlan := func(err error) func(context.Context, Proposal) (assign.Plan, error) {
+		return func(context.Context, Proposal) (assign.Plan, error) { return assign.Plan{}, err }
+	}
+	weights := func(context.Context, []assign.Topic) (map[string][]float64, error) { return nil, errUnavailable }
+	for name, c := range map[string]struct {
+		cfg  Config
+		want error
+	}{
+		"OnPlan":                     {Config{OnPlan: onPlan(errUnavailable)}, errUnavailable},
+		"veto":                       {Config{OnPlan: onPlan(ErrVeto)}, nil},
+		"Weights":                    {Config{Weights: weights}, errUnavailable},
+		"Weights and OnPlan":         {Config{Weights: weights, OnPlan: onPlan(errors.New("other"))}, errUnavailable},
+		"Weights with a load policy": {Config{Weights: weights, WatchesLoad: true}, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLeader(t, c.cfg)
+			l.rebalance(1, l.member("me"))
+			l.wantFollowUp(c.want != nil)
+			if got := l.adopted.Failure(); !errors.Is(got, c.want) {
+				t.Errorf("got the failure %v, want %v", got, c.want)
+			}
+		})
+	}
+}
+
+// step runs the two rebalances of a cooperative move between "me" and "you".
+func (l *leader) step(owned owners) owners {
+	l.t.Helper()
+	partitions := int32(owned.count())
+	owned = l.rebalance(partitions, l.member("me", owned["me"]...), l.member("you", owned["you"]...))
+	l.wantFollowUp(false)
+	return l.rebalance(partitions, l.member("me", owned["me"]...), l.member("you", owned["you"]...))
+}
+
+func TestPostponedMovesFollowUntilTheGroupIsBalanced(t *testing.T) {
+	for _, a := range []assign.Assignor{assign.Balanced{MaxMoves: 1}, assign.LimitMoves(assign.CooperativeSticky(), 1)} {
+		l := newLeader(t, Config{MoveInterval: time.Hour})
+		l.protocol = cooperative(a)
+		owned := l.rebalance(12, l.member("me"))
+		for range 5 {
+			owned = l.step(owned)
+			l.wantFollowUpsAfter(time.Hour)
+		}
+		wantShare(t, l.step(owned), "you", 6)
+		l.wantFollowUp(false)
+	}
+}
+
+func TestPostponedMovesWaitForWarmUps(t *testing.T) {
+	l := newLeader(t, Config{MoveInterval: time.Second})
+	l.protocol = cooperative(assign.Balanced{MaxMoves: 1})
+	l.rebalance(4, l.member("me", 0, 1, 2, 3), l.preparing("you", memberbytes.Traits{}))
+	l.wantFollowUpsAfter(61 * time.Second) // only the timeout of the warm-up
+}
+
+func TestPostponedMovesStopIfTheyBringTheGroupNoCloser(t *testing.T) {
+	swap := assign.New("swap", func(g assign.Group) (assign.Plan, error) {
+		owned := g.Ownership()
+		return assign.Plan{Assignment: assign.Assignment{"me": owned["you"], "you": owned["me"]}}, nil
+	})
+	l := newLeader(t, Config{})
+	l.protocol = cooperative(assign.LimitMoves(swap, 1))
+	owned := owners{"me": {0, 1}, "you": {2, 3}}
+	for range 2 {
+		for _, continues := range []bool{true, true, true, false} {
+			owned = l.step(owned)
+			l.wantFollowUp(continues)
+		}
+		l.reasons = []string{"Replan starts a new series"}
+	}
+}
+
+func TestPostponedMovesStopIfAPlanMovesNothing(t *testing.T) {
+	l := newLeader(t, Config{OnPlan: func(_ context.Context, p Proposal) (assign.Plan, error) {
+		p.Proposed.Assignment = p.Problem.Ownership()
+		return p.Proposed, nil
+	}})
+	l.protocol = cooperative(assign.Balanced{MaxMoves: 1})
+	l.rebalance(4, l.member("me", 0, 1, 2, 3), l.member("you"))
+	l.wantFollowUp(false)
+}
