@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/groupkit/groupkit/inspect/explain"
@@ -37,8 +38,8 @@ type Explaining struct {
 	// NoLog skips reading __consumer_offsets. Without that history, Explain can miss rebalances
 	// that happened before it started polling.
 	NoLog bool
-	// NoLag skips reading the group's lag. Explain then diagnoses only rebalances, not stalled
-	// partitions.
+	// NoLag skips reading the group's lag and checking its topics. Explain then diagnoses only
+	// rebalances and the coordinator, not partitions.
 	NoLag bool
 	// Limits are the thresholds above which a rebalance counts as slow, or a partition as stalled.
 	Limits explain.Limits
@@ -66,6 +67,10 @@ const (
 // partitions, growing lag and overloaded members. If Explaining.For is at least 5 seconds, and the
 // group is then rebalancing or has not committed a partition with lag, polling lasts about 7 seconds
 // or more, which exceeds the default commit interval of most clients.
+//
+// Explain also checks the coordinator as [Inspector.Coordinators] does, and the group's topics as
+// [Inspector.Partitions] does, and contacts their leaders. A fault there is the first verdict, and
+// adds nothing to Errors. Detecting too few in-sync replicas requires DESCRIBE_CONFIGS on the topic.
 //
 // A stall is [explain.Likely] only if offsets or a member's log confirm it, because a record's
 // timestamp may not be its arrival time. If the local clock, the coordinator's clock and the
@@ -120,6 +125,10 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 	var lagging *Group
 	var lagUnknown string
 	var clocks clocks
+	var checks []explain.Check
+	var checking sync.WaitGroup
+	checker := brokerChecker{in: in, recorder: recorder, offsets: topic, samples: samples}
+	checking.Go(func() { checks = checker.run(ctx, !how.NoLag) })
 	if !how.NoLag && recorder.Last != nil && ctx.Err() == nil {
 		lagging, lagUnknown = in.lagOf(ctx, group) // before the log, which then has every commit up to the lag
 	}
@@ -142,6 +151,7 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 			answer.warn(problems...)
 		}
 	}
+	checking.Wait()
 	clocks.compareWithLog(recorder.Seen, observed, commits.written, time.Now())
 	answer.warn(clocks.warnings(group)...)
 	// From here on, all times are by the coordinator's clock.
@@ -170,13 +180,23 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 				commits.addPolled(o.At, c)
 			}
 		}
+		stallAfter := cmp.Or(max(how.Limits.StallAfter, 0), watch.DefaultStallAfter)
 		var backlogs []explain.Observation
 		backlogs, unclear = in.backlogs(ctx, lagging, observed, backlogTimer{
-			now: period.To, commits: commits, samples: samples, clocks: clocks,
-			stallAfter: cmp.Or(max(how.Limits.StallAfter, 0), watch.DefaultStallAfter),
+			now: period.To, commits: commits, samples: samples, clocks: clocks, stallAfter: stallAfter,
 		})
 		observed = slices.Concat(observed, backlogs, samples.totals(lagging), loadsOf(lagging, period.To))
 		lagUnknown = cmp.Or(lagUnknown, postdatedRetries(lagging))
+		checks = slices.Concat(checks, checkOwners(lagging, recorder.Last), checkShareProgress(lagging, samples, stallAfter))
+	}
+	if lagUnknown != "" {
+		checks = append(checks, inconclusiveCheck(explain.CheckProgress, lagUnknown))
+	}
+	if interrupted {
+		checks = append(checks, inconclusiveCheck(explain.CheckProgress, "the history in __consumer_offsets: reading was interrupted"))
+	}
+	for _, check := range checks {
+		observed = append(observed, explain.Observation{At: period.To, Source: explain.SourcePoll, Check: &check})
 	}
 	if how.Said != nil {
 		since := began.Add(-how.Since)
@@ -197,21 +217,8 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 	} else {
 		answer.Data = explain.Diagnose(group, observed, how.Limits)
 	}
-	if lagUnknown != "" {
-		answer.Data.Unknown = append(answer.Data.Unknown, lagUnknown)
-	}
 	if len(unclear) > 0 {
 		answer.Data.Unknown = append(answer.Data.Unknown, unclearProgress(unclear))
-	}
-	if interrupted {
-		answer.Data.Unknown = append(answer.Data.Unknown, "the history in __consumer_offsets: reading was interrupted")
-	}
-	if interrupted || lagUnknown != "" {
-		for i := range answer.Data.Verdicts {
-			if v := &answer.Data.Verdicts[i]; v.Cause == explain.Fine {
-				v.Sure = explain.Possible
-			}
-		}
 	}
 	return answer, nil
 }

@@ -80,6 +80,15 @@ func (s *lagSamples) add(group *Group) {
 	*s = append(*s, sample)
 }
 
+// lastHas reports whether the last sample has a partition's offsets.
+func (s lagSamples) lastHas(p rpc.PartitionID) bool {
+	if len(s) == 0 {
+		return false
+	}
+	_, ok := s[len(s)-1].offsets[p]
+	return ok
+}
+
 // idle returns the partitions that had lag in the first sample, and the same committed offset in the last.
 func (s lagSamples) idle() map[rpc.PartitionID]bool {
 	if len(s) < 2 {

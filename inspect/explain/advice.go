@@ -142,7 +142,7 @@ var (
 
 	doFinishMigration = "Finish the migration. Either move the remaining members to KIP-848 (group.protocol=consumer; kgo.ServerSideBalancer as the only balancer; member.Config.GroupProtocol), or move all members back to the classic protocol."
 
-	doAllowMigration = "Change the assignor first, or stop all members and restart them with the new protocol. A classic group accepts KIP-848 members only if the brokers allow it (group.consumer.migration.policy) and none of its assignments has user data. Kafka Streams and some custom assignors send user data; groupkit does not. Groups of other protocol types, such as elections and Kafka Connect, never accept KIP-848 members."
+	doAllowMigration = "A classic group accepts KIP-848 members only if none of its assignments has user data, and the brokers allow it (group.consumer.migration.policy). A groupkit leader sends user data for member.HooksConfig.Announce, for assign.Plan.Data and during warm-ups. If Announce is meant to keep the group classic, move the rejected client to the classic protocol. To migrate, call SetAnnounce(false) on every member, and use an assignor that sets no Plan.Data. Kafka Streams and some assignors of other clients also send user data: change the assignor first, or stop all members and restart them with the new protocol. Groups of other protocol types, such as elections and Kafka Connect, never accept KIP-848 members."
 )
 
 // Advice for topic changes, healthy groups and missing data.
@@ -223,4 +223,19 @@ const (
 	doFixWarmUp = "Fix or stop that member, and pause the deployment. Its log (--events) shows why its open function fails or does not return. The current owners keep consuming in the meantime, but the partitions may move to that member when they stop."
 
 	doNothingForReset = "Nothing, if the reset was intended (groupctl group reset --live). If it skipped a failing record, check in the owner's log (--events) that the next record succeeds."
+)
+
+// Advice for failed checks.
+const (
+	adviceRestoreCoordinator = "Restore the brokers first: groupctl cluster brokers shows which are down, and groupctl group coordinator shows the group's in-sync replicas. Restarting members or skipping records does not help."
+
+	adviceRestoreLeaders = "Restore the brokers first: groupctl cluster brokers shows which are down, and groupctl topic leaders shows each partition's replicas. Restarting members or skipping records does not help."
+
+	adviceCreateTopic = "Correct the topic's name in the members' subscription, or create the topic."
+
+	adviceCheckAssignor = "Nothing, if the assignor leaves these partitions unassigned on purpose (assign.Partial). New partitions are assigned once the group leader refreshes its metadata, by default within five minutes. Otherwise check the leader's log (--events)."
+
+	adviceCheckPolling = "Check that the members still poll and acknowledge records. If a record takes long to process, observe the group for longer (--for 2m)."
+
+	adviceReadWarnings = "If another verdict names a fault, fix that first. Otherwise check the members' logs at these times, and fix the errors that they report."
 )

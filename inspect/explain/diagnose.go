@@ -86,11 +86,15 @@ func findings(h *history, ordinary *finding) []*finding {
 		all = append(all, ordinary)
 	}
 	all = withProgress(h, ordinary, all)
+	all = withChecks(h, ordinary, all)
 	if past != nil {
 		all = append(all, past) // at most Possible, so it goes last
 	}
 	for _, f := range all {
 		finish(f)
+		if f.Cause == Fine {
+			listChecks(h, f)
+		}
 	}
 	return all
 }
@@ -340,6 +344,9 @@ func listUnknown(h *history) []string {
 		missing = append(missing, "rejected clients: they appear only in their own logs (--events)")
 	default:
 		missing = append(missing, "rejected clients: they appear only in their own logs")
+	}
+	for _, o := range h.checksWith(CheckInconclusive) {
+		missing = append(missing, o.Check.Text)
 	}
 	return missing
 }

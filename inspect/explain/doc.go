@@ -2,12 +2,18 @@
 // verdicts, with evidence, from observations of the group over time.
 //
 // It does no I/O. An [Observation] is a record from __consumer_offsets, a coordinator response, a
-// commit, a topic's partition count, a partition's backlog, or an event that a member logged. Package
-// inspect collects observations, and [ReadMemberEvents] reads member events from a JSON Lines file.
+// commit, a topic's partition count, a partition's backlog, a [Check], or an event that a member
+// logged. Package inspect collects observations, and [ReadMemberEvents] reads member events from a
+// JSON Lines file.
 //
 // # Analysis
 //
-// The analysis first reconstructs the completed rebalances from the observations. It finds the
+// A diagnosis works from the bottom up. A [BrokerFault] comes first, and replaces the verdicts that
+// it explains: an unavailable coordinator explains every stall and unfinished rebalance, and a
+// missing leader explains the backlog of its partition. A group is [Fine] only if no [Check] failed,
+// and no member logged a warning in the last ten minutes.
+//
+// The analysis reconstructs the completed rebalances from the observations. It finds the
 // cause of each by comparing the group before and after, and by determining how each departed
 // member left. A [Verdict] collects the rebalances that share a cause. Every rebalance counts
 // toward only one cause; see [Diagnosis.Accounts]. Why a rebalance was slow is analyzed separately

@@ -10,7 +10,8 @@ import (
 // finding, so it is never counted twice.
 type finding struct {
 	Verdict
-	late []delay // for the timeline
+	late    []delay // for the timeline
+	keepsUp bool    // for Fine: the lag was sampled, and raises no doubt
 }
 
 func find(cause Cause, sure Sureness, do string) *finding {

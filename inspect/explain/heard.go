@@ -28,6 +28,7 @@ const (
 type Heard struct {
 	// Said has the members' events, in the order of the file, except for handler failures. Of those,
 	// it has the first and a recent one for each of a member's last 16 failed records in a partition.
+	// Warnings that are only quoted come last: each member's latest of each kind, and at most 256.
 	Said []Observation
 	// Lines is the number of lines read. Skipped counts the lines that are not a JSON object, have
 	// no time, or exceed 1 MiB. Early counts the lines about the group that are older than the
@@ -84,7 +85,7 @@ func (h Heard) Without(group string) string {
 // You can pass a service's entire log. ReadMemberEvents counts every line in Heard.Lines, and ignores lines
 // that:
 //
-//   - are about neither membership nor a partition's progress;
+//   - are about neither membership nor a partition's progress, and are not a member's warning;
 //   - name another group in "group" (counted in Heard.Others);
 //   - predate the since parameter (counted in Heard.Early);
 //   - are not a JSON object, have no time, or exceed 1 MiB (counted in Heard.Skipped).
@@ -100,7 +101,8 @@ func ReadMemberEvents(r io.Reader, group string, since time.Time) (heard Heard, 
 	// A failing handler logs every attempt, so each record gets two adjacent entries in heard.Said,
 	// for its first and its latest failure. failures has the indexes of the first.
 	failures := map[failing][]int{}
-	defer func() { heard.Said = slices.Compact(heard.Said) }()
+	var warnings latestWarnings
+	defer func() { heard.Said = append(slices.Compact(heard.Said), warnings...) }()
 	for {
 		raw, err := readLine(lines)
 		if err == io.EOF {
@@ -130,8 +132,8 @@ func ReadMemberEvents(r io.Reader, group string, since time.Time) (heard Heard, 
 			said.Kind = kindIn(line.Msg)
 		}
 		said.nameByID()
-		if named := said.Member != "" || said.ClientID != "" || said.Instance != ""; !named && !hasMembershipError(said.Error) || !membershipKinds[said.Kind] && !said.isAboutPartition() && !hasMembershipError(said.Error) {
-			continue // not an event that the analysis uses, or it names no member
+		if !said.isRelevant() {
+			continue
 		}
 		o := Observation{At: time.Time(line.Time), Source: SourceMember, Said: &said}
 		key := failing{said.Member, partition{said.Topic, said.Partition}}
@@ -142,6 +144,8 @@ func ReadMemberEvents(r io.Reader, group string, since time.Time) (heard Heard, 
 			heard.other(line.Group)
 		case time.Time(line.Time).Before(since):
 			heard.Early++
+		case !said.isAnalyzed():
+			warnings.add(o)
 		case known >= 0:
 			first, latest := &heard.Said[failed[known]], &heard.Said[failed[known]+1]
 			if o.At.Before(first.At) {

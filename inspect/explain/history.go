@@ -10,7 +10,8 @@ import (
 type observations struct {
 	group    string
 	limits   Limits
-	all      []Observation
+	all      []Observation // except checks
+	checks   []Observation
 	polls    []Observation // observations with Look
 	waits    []wait
 	commits  map[partition][]Observation
@@ -50,7 +51,13 @@ func newObservations(group string, all []Observation, limits Limits) *observatio
 		partitionEvents: map[partition][]Observation{},
 	}
 	obs.all = slices.Clone(all)
-	slices.SortStableFunc(obs.all, func(a, b Observation) int { return a.At.Compare(b.At) })
+	slices.SortStableFunc(obs.all, byTime)
+	for _, o := range obs.all {
+		if o.Check != nil {
+			obs.checks = append(obs.checks, o)
+		}
+	}
+	obs.all = slices.DeleteFunc(obs.all, func(o Observation) bool { return o.Check != nil })
 	// Prefer commits from the log: a poll shows only when a commit was noticed.
 	logged := slices.ContainsFunc(obs.all, func(o Observation) bool { return o.Commit != nil && o.Source == SourceLog })
 	for _, o := range obs.all {
@@ -72,6 +79,8 @@ func newObservations(group string, all []Observation, limits Limits) *observatio
 		case o.Said != nil && o.Said.isAboutPartition():
 			key := partition{o.Said.Topic, o.Said.Partition}
 			obs.partitionEvents[key] = append(obs.partitionEvents[key], o)
+		case o.Said != nil && o.Said.isWarning() && !o.Said.isAnalyzed():
+			// It is only quoted, and proves nothing about membership.
 		case o.Said != nil:
 			obs.events = append(obs.events, o)
 			if s := o.Said; s.Member != "" {
@@ -98,6 +107,18 @@ func newObservations(group string, all []Observation, limits Limits) *observatio
 	return obs
 }
 
+// endTime returns the time of the last observation or check.
+func (obs *observations) endTime() time.Time {
+	var end time.Time
+	if n := len(obs.all); n > 0 {
+		end = obs.all[n-1].At
+	}
+	if n := len(obs.checks); n > 0 && obs.checks[n-1].At.After(end) {
+		end = obs.checks[n-1].At
+	}
+	return end
+}
+
 // history is the input of every detector: the observations, and the rebalances
 // and departures that they show.
 type history struct {
@@ -112,5 +133,6 @@ func newHistory(group string, all []Observation, limits Limits) *history {
 	h := &history{observations: newObservations(group, all, limits), founders: map[identity][]time.Time{}}
 	rebalanceBuilder{h}.build()
 	h.gone = departureClassifier{h}.departures()
+	h.excuseWithheld()
 	return h
 }

@@ -22,7 +22,7 @@ type MemberEvent struct {
 	// Kind is a member.EventKind value. The analysis uses "joining", "syncing", "elected",
 	// "planned", "assigned", "isolated", "fenced", "acknowledged", "lost", "leaderless", "led",
 	// "closed" and "left". For a partition, it uses "handler-failed", "partition-stopped", "blocked",
-	// "stalled" and "recovered".
+	// "stalled" and "recovered". Warnings of any other kind are only quoted.
 	Kind string `json:"kind"`
 	// Subject is the ID of another member that the event is about, such as the member with
 	// unreadable metadata in an "isolated" event.
@@ -55,6 +55,9 @@ type MemberEvent struct {
 	Attempt int `json:"attempt,omitempty"`
 	// Reason is the member.Blocker of a "blocked" event.
 	Reason string `json:"reason,omitempty"`
+	// Level is the log level, or empty. A level that starts with "warn" or "error", in any case,
+	// marks a warning; see [LoggedWarnings].
+	Level string `json:"level,omitempty"`
 }
 
 // MemberEventCause is one reason for a rebalance, like member.Cause.
@@ -86,6 +89,25 @@ func isTypeMismatch(err error) bool {
 var membershipKinds = map[string]bool{
 	"joining": true, "syncing": true, "elected": true, "planned": true, "assigned": true, "isolated": true,
 	"fenced": true, "acknowledged": true, "lost": true, "leaderless": true, "led": true, "closed": true, "left": true,
+}
+
+// isWarning reports whether the event was logged as a warning or an error.
+func (s *MemberEvent) isWarning() bool {
+	level := strings.ToLower(s.Level)
+	return strings.HasPrefix(level, "warn") || strings.HasPrefix(level, "error")
+}
+
+// isAnalyzed reports whether a detector uses the event.
+func (s *MemberEvent) isAnalyzed() bool {
+	return membershipKinds[s.Kind] || s.isAboutPartition() || hasMembershipError(s.Error)
+}
+
+// isRelevant reports whether a diagnosis can use the event. Only a rejection needs no member name.
+func (s *MemberEvent) isRelevant() bool {
+	if s.Member == "" && s.ClientID == "" && s.Instance == "" {
+		return hasMembershipError(s.Error)
+	}
+	return s.isAnalyzed() || s.isWarning()
 }
 
 // isAboutPartition reports whether the event tells why a partition does not advance, or that it does again.

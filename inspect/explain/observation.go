@@ -44,6 +44,8 @@ type Observation struct {
 	Lag *LagSample
 	// Load is a member's measured load ([SourcePoll]).
 	Load *Load
+	// Check is the result of a health check at the end of the polling ([SourcePoll]).
+	Check *Check
 }
 
 // Commit is a committed offset.

@@ -158,6 +158,7 @@ func addLag(h *history, v *finding) {
 	case slices.ContainsFunc(h.loads, isOverloaded): // other members may account for the shrinking
 		v.Says += " Its lag is shrinking, but a member was recently overloaded."
 	default:
+		v.keepsUp = true
 		return
 	}
 	v.Sure, v.Do = Possible, strings.TrimPrefix(v.Do+" "+do, doNothing+" ")

@@ -49,6 +49,8 @@ func detectStalls(h *history) []*finding {
 	for _, o := range h.backlogs {
 		b := o.Backlog
 		switch {
+		case h.isExplainedByCheck(o):
+			continue
 		case failsAfterReset(h, b, reset):
 		case b.Waited < h.limits.StallAfter && (!b.Undated || h.isEmpty()):
 			continue
@@ -191,12 +193,12 @@ func withProgress(h *history, ordinary *finding, all []*finding) []*finding {
 			v.Says += fmt.Sprintf(" Records have waited for %s.", waitedIn(worst.Backlog, len(h.backlogs)))
 		}
 	}
-	found := detectStalls(h)
-	found = append(found, detectOverload(h)...)
-	if len(found) == 0 { // either would explain it
+	found := slices.Concat(detectStalls(h), failedChecks(h, CheckProgress), detectOverload(h))
+	isLagExplained := len(found) > 0 || slices.ContainsFunc(h.backlogs, h.isExplainedByCheck)
+	if !isLagExplained {
 		found = detectGrowingLag(h)
 	}
-	found = append(found, detectStuckWarmUps(h)...)
+	found = slices.Concat(failedChecks(h, CheckTopics), found, detectStuckWarmUps(h))
 	sortFindings(found)
 	if len(found) == 0 {
 		if ordinary.Cause == Fine {

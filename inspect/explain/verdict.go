@@ -53,11 +53,21 @@ const (
 	FallingBehind Cause = "falling-behind"
 	// StuckWarmUp: a member fails to prepare partitions, or has exceeded its member.Config.WarmUp.
 	StuckWarmUp Cause = "stuck-warm-up"
+	// BrokerFault: the group's coordinator or a partition leader is missing, does not respond, or
+	// has too few in-sync replicas.
+	BrokerFault Cause = "broker-fault"
+	// MissingTopic: a subscribed topic does not exist.
+	MissingTopic Cause = "missing-topic"
+	// UnownedPartitions: a stable group leaves subscribed partitions unassigned, which a partial
+	// assignor does on purpose.
+	UnownedPartitions Cause = "unowned-partitions"
+	// LoggedWarnings: members recently logged warnings that no other verdict quotes.
+	LoggedWarnings Cause = "logged-warnings"
 	// Unexplained: rebalances without a known cause.
 	Unexplained Cause = "unexplained"
 	// Empty: the group has no members, or does not exist.
 	Empty Cause = "empty"
-	// Fine: nothing is wrong.
+	// Fine: no fault was found, and no [Check] failed. The evidence ends with the checks that passed.
 	Fine Cause = "fine"
 )
 
@@ -159,5 +169,5 @@ type Evidence struct {
 	Text   string    `json:"text"`
 }
 
-// maxEvidence limits Verdict.Evidence.
+// maxEvidence limits Verdict.Evidence, not counting the checks that passed.
 const maxEvidence = 8

@@ -197,7 +197,7 @@ func classicCases() []Case {
 				g.startPlain("b")
 				g.AwaitMembers(2)
 			},
-			cause: explain.UnreadableMetadata, says: "garbled", missedBy: []Source{fromLog, fromEvents},
+			cause: explain.UnreadableMetadata, says: "garbled", missedBy: []Source{fromLog}, warning: "lost",
 		},
 		{
 			Name: "metadata that a groupkit leader isolates", provoke: joinGarbled,

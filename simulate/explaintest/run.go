@@ -38,6 +38,7 @@ type Case struct {
 	effects  []explain.Cause // with also: true verdicts that only some runs produce
 	says     string          // a substring of the first verdict
 	missedBy []Source        // the sources that cannot see the incident, and report explain.Fine
+	warning  string          // if set, the members' logs alone reveal only a warning of this kind
 
 	duration      time.Duration // of the recording; 0 means 30 s
 	defaultLimits bool          // ignore Options.Limits
@@ -133,6 +134,8 @@ func (c Case) check(t testing.TB, from Source, d explain.Diagnosis, offsetsLog b
 	switch {
 	case slices.Contains(c.missedBy, from):
 		cause, says = explain.Fine, ""
+	case from == fromEvents && c.warning != "":
+		cause, says = explain.LoggedWarnings, c.warning
 	case from == fromPolls && cause == explain.SlowToRejoin:
 		says = "" // polls do not always show which member the group waits for
 	case from == fromEvents && cause == explain.Fine:

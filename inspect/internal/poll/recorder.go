@@ -205,6 +205,15 @@ func (r *Recorder) End() time.Time {
 	return r.Covered[len(r.Covered)-1].To
 }
 
+// CommittedTopics returns the topics in which a poll found a committed offset, sorted.
+func (r *Recorder) CommittedTopics() []string {
+	topics := map[string]bool{}
+	for p := range r.committed {
+		topics[p.Topic] = true
+	}
+	return wire.SortedKeys(topics)
+}
+
 // succeeded extends the covered period to a successful poll.
 func (r *Recorder) succeeded(at time.Time) {
 	if r.failing || len(r.Covered) == 0 {

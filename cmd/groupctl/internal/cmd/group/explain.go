@@ -26,7 +26,8 @@ func newExplainCommand(s *session.Session) *cobra.Command {
 		Use:   "explain GROUP",
 		Short: "Diagnose why a group keeps rebalancing or makes no progress",
 		Long: `Diagnose why a group keeps rebalancing or makes no progress. The verdicts are listed most
-likely first, each with evidence and a recommended fix.
+likely first, each with evidence and a recommended fix. A fault of the coordinator or a
+partition leader comes first. The verdict FINE lists the checks that passed.
 
 The command reads the group's last hour (--since) from __consumer_offsets, and polls the
 coordinator for five seconds (--for). If that topic is not readable, or if no rebalance
@@ -45,7 +46,8 @@ members. It contains group ids, client ids and hosts. An existing file is replac
 
 Needs DESCRIBE on the group and its topics. The history needs DESCRIBE and READ on
 __consumer_offsets. To identify a stuck record or an open transaction, the command needs READ
-on the topic and DESCRIBE on the transactional id.`,
+on the topic and DESCRIBE on the transactional id. To detect too few in-sync replicas, it needs
+DESCRIBE_CONFIGS on the topics and on __consumer_offsets.`,
 		Example: `  groupctl -b localhost:9092 group explain orders
   groupctl -b localhost:9092 group explain orders --events pod-1.jsonl --events pod-2.jsonl
   groupctl -b localhost:9092 group explain orders --since 2026-01-31T12:00:00Z
@@ -140,5 +142,5 @@ func withGracePeriod(parent context.Context, within time.Duration) (ctx context.
 
 // isProblem reports whether a cause is a fault. Member logs alone can reveal one.
 func isProblem(c explain.Cause) bool {
-	return c != explain.Fine && c != explain.Empty && c != explain.Unexplained
+	return c != explain.Fine && c != explain.Empty && c != explain.Unexplained && c != explain.LoggedWarnings
 }

@@ -1,0 +1,190 @@
+package explain
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/groupkit/groupkit/inspect/watch"
+)
+
+// Check is the result of checking one condition of a healthy group. A [Fine] verdict lists the checks
+// that passed, and a check that failed becomes a verdict that replaces Fine.
+type Check struct {
+	Kind   CheckKind
+	Result CheckResult
+	// Text states the result as a clause, such as "orders-2 has no leader". For
+	// [CheckInconclusive], it is the entry for [Diagnosis.Unknown].
+	Text string
+	// Sure is the confidence that a failure harms the group. Empty means [Certain].
+	Sure Sureness
+	// Partitions cannot be consumed because of the failure, so no member is blamed for their backlogs.
+	Partitions []watch.TopicPartitions
+}
+
+// CheckKind names the condition of a [Check].
+type CheckKind string
+
+const (
+	// CheckCoordinator: the group has a coordinator that responds and can write. A failure is a [BrokerFault].
+	CheckCoordinator CheckKind = "coordinator"
+	// CheckLeaders: every partition has a leader that responds and can write. A failure is a [BrokerFault].
+	CheckLeaders CheckKind = "leaders"
+	// CheckTopics: every subscribed topic exists. A failure is a [MissingTopic].
+	CheckTopics CheckKind = "topics"
+	// CheckOwners: every subscribed partition is assigned. A failure is [UnownedPartitions].
+	CheckOwners CheckKind = "owners"
+	// CheckProgress: the group keeps up. A failure is [Stalled]. The analysis also derives this
+	// check from [Backlog] and [LagSample] observations.
+	CheckProgress CheckKind = "progress"
+)
+
+// CheckResult is the outcome of a [Check].
+type CheckResult string
+
+const (
+	// CheckPassed: the condition holds.
+	CheckPassed CheckResult = "passed"
+	// CheckFailed: the condition does not hold.
+	CheckFailed CheckResult = "failed"
+	// CheckInconclusive: the condition could not be verified, so a [Fine] verdict is only [Possible].
+	CheckInconclusive CheckResult = "inconclusive"
+)
+
+// checkVerdicts has the verdict for a failure of each kind of check.
+var checkVerdicts = map[CheckKind]Verdict{
+	CheckCoordinator: {Cause: BrokerFault, Says: "The group's coordinator is unavailable, so members can neither commit nor complete a rebalance.", Do: adviceRestoreCoordinator},
+	CheckLeaders:     {Cause: BrokerFault, Says: "The brokers cannot serve all of the group's partitions.", Do: adviceRestoreLeaders},
+	CheckTopics:      {Cause: MissingTopic, Says: "The group subscribes to a topic that does not exist.", Do: adviceCreateTopic},
+	CheckOwners:      {Cause: UnownedPartitions, Says: "Not every subscribed partition is assigned to a member.", Do: adviceCheckAssignor},
+	CheckProgress:    {Cause: Stalled, Says: "Records are waiting, but the group does not advance.", Do: adviceCheckPolling},
+}
+
+// checksWith returns the checks with the given result.
+func (h *history) checksWith(result CheckResult) []Observation {
+	return slices.DeleteFunc(slices.Clone(h.checks), func(o Observation) bool { return o.Check.Result != result })
+}
+
+// excuseWithheld makes a failed [CheckOwners] inconclusive just after a rebalance, because a
+// cooperative group is stable, with partitions withheld, between its two rebalances.
+func (h *history) excuseWithheld() {
+	if len(h.rebalances) == 0 {
+		return
+	}
+	last := h.rebalances[len(h.rebalances)-1]
+	for i, o := range h.checks {
+		if o.Check.Kind == CheckOwners && o.Check.Result == CheckFailed && o.At.Sub(last.at) < followWithin {
+			h.checks[i].Check = &Check{
+				Kind: CheckOwners, Result: CheckInconclusive,
+				Text: "whether every partition gets an owner: the group has just rebalanced, and " + o.Check.Text,
+			}
+		}
+	}
+}
+
+// failedChecks returns a finding for each of the kinds that has a failed check.
+func failedChecks(h *history, kinds ...CheckKind) []*finding {
+	var found []*finding
+	for _, kind := range kinds {
+		f := &finding{Verdict: checkVerdicts[kind]}
+		f.Sure = Possible
+		for _, o := range h.checksWith(CheckFailed) {
+			if o.Check.Kind != kind {
+				continue
+			}
+			f.quote(o.At, o.Source, o.Check.Text)
+			if confidence := cmp.Or(o.Check.Sure, Certain); confidence.rank() < f.Sure.rank() {
+				f.Sure = confidence
+			}
+		}
+		if len(f.Evidence) > 0 {
+			found = append(found, f)
+		}
+	}
+	return found
+}
+
+// isExplainedByCheck reports whether a failed check accounts for a backlog.
+func (h *history) isExplainedByCheck(backlog Observation) bool {
+	p := partition{backlog.Backlog.Topic, backlog.Backlog.Partition}
+	return slices.ContainsFunc(h.checks, func(o Observation) bool {
+		return o.Check.Result == CheckFailed && contains(o.Check.Partitions, p)
+	})
+}
+
+// withChecks puts broker faults first, in place of the findings that they explain. Facts that may be
+// harmless go last. Any of them replaces the verdict [Fine].
+func withChecks(h *history, ordinary *finding, all []*finding) []*finding {
+	coordinator := failedChecks(h, CheckCoordinator)
+	if len(coordinator) > 0 {
+		all = replaceSymptoms(h, coordinator[0], ordinary, all)
+	}
+	before := slices.Concat(coordinator, failedChecks(h, CheckLeaders))
+	after := slices.Concat(failedChecks(h, CheckOwners), unquotedWarnings(h, all))
+	if len(before)+len(after) == 0 {
+		return all
+	}
+	all = slices.DeleteFunc(all, func(f *finding) bool { return f.Cause == Fine })
+	return slices.Concat(before, all, after)
+}
+
+// replaceSymptoms removes the findings that a fault of the coordinator explains, and attributes their
+// rebalances to it. A finding stays if the coordinator completed one of its rebalances, which
+// therefore preceded the fault.
+func replaceSymptoms(h *history, fault, ordinary *finding, all []*finding) []*finding {
+	var kept []*finding
+	for _, f := range all {
+		var rebalances []*rebalance
+		if f != ordinary {
+			rebalances = h.rebalancesOf(f)
+		}
+		precedesFault := slices.ContainsFunc(rebalances, func(r *rebalance) bool { return r.source != SourceMember })
+		if precedesFault || !f.isCoordinatorSymptom() {
+			kept = append(kept, f)
+			continue
+		}
+		for _, r := range rebalances {
+			r.by = nil
+			fault.claim(r)
+		}
+	}
+	return kept
+}
+
+// rebalancesOf returns the rebalances that a finding accounts for.
+func (h *history) rebalancesOf(f *finding) []*rebalance {
+	if f.Cause == Unexplained {
+		f = nil // it leaves its rebalances unclaimed
+	}
+	return slices.DeleteFunc(slices.Clone(h.rebalances), func(r *rebalance) bool { return r.by != f })
+}
+
+// isCoordinatorSymptom reports whether failing commits, heartbeats and rebalances can cause the finding.
+func (f *finding) isCoordinatorSymptom() bool {
+	switch f.Cause {
+	case Stalled, StuckRebalance, FallingBehind, SlowToRejoin, SlowPlan, SessionExpired, LeavesRepeatedly, Unexplained:
+		return true
+	case UnreadableMetadata:
+		return f.Sure != Certain // inferred from rebalances that do not complete
+	}
+	return false
+}
+
+// listChecks appends the checks that passed to the evidence of a [Fine] verdict, and lowers its
+// confidence if any was inconclusive.
+func listChecks(h *history, f *finding) {
+	pass := func(source Source, text string) { f.quote(h.endTime(), source, "passed: "+text) }
+	for _, o := range h.checksWith(CheckPassed) {
+		pass(o.Source, o.Check.Text)
+	}
+	inconclusive := h.checksWith(CheckInconclusive)
+	if len(inconclusive) > 0 {
+		f.Sure = Possible
+	}
+	isLagIncomplete := slices.ContainsFunc(inconclusive, func(o Observation) bool { return o.Check.Kind == CheckProgress })
+	if f.keepsUp && !isLagIncomplete {
+		pass(SourcePoll, "no partition is stalled, and the group keeps up")
+	}
+	if slices.ContainsFunc(h.all, func(o Observation) bool { return o.Said != nil && o.Said.Level != "" }) {
+		pass(SourceMember, "the given logs have no recent warning")
+	}
+}

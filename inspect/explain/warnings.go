@@ -1,0 +1,99 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/groupkit/groupkit/inspect/watch"
+)
+
+const (
+	// warnedWithin is how long a warning counts as recent. Members repeat some lasting warnings
+	// only every five minutes.
+	warnedWithin = 10 * time.Minute
+	// maxWarnings bounds a latestWarnings.
+	maxWarnings = 256
+)
+
+// latestWarnings has each member's latest warning of each kind. When it is full, it drops the oldest.
+type latestWarnings []Observation
+
+func (w *latestWarnings) add(warning Observation) {
+	event := warning.Said
+	i := slices.IndexFunc(*w, func(o Observation) bool {
+		return o.Said.Kind == event.Kind && o.Said.Member == event.Member && o.Said.ClientID == event.ClientID
+	})
+	if i < 0 && len(*w) < maxWarnings {
+		*w = append(*w, warning)
+		return
+	}
+	if i < 0 {
+		i = slices.Index(*w, slices.MinFunc(*w, byTime))
+	}
+	if !warning.At.Before((*w)[i].At) {
+		(*w)[i] = warning
+	}
+}
+
+func byTime(a, b Observation) int { return a.At.Compare(b.At) }
+
+// unquotedWarnings returns a finding with the recent warnings that no fault among the findings
+// quotes. It quotes the latest of each kind, so that a frequent warning does not hide a rare one.
+func unquotedWarnings(h *history, findings []*finding) []*finding {
+	quotedAt := map[time.Time]bool{}
+	for _, f := range findings {
+		for _, e := range f.Evidence {
+			if f.Cause != Fine && e.Source == SourceMember {
+				quotedAt[e.At] = true
+			}
+		}
+	}
+	f := find(LoggedWarnings, Possible, adviceReadWarnings)
+	members := map[string]watch.MemberRef{}
+	seenKinds := map[string]bool{}
+	var kinds []string
+	for _, o := range slices.Backward(h.all) {
+		if !h.isCurrentWarning(o) || seenKinds[o.Said.Kind] {
+			continue
+		}
+		seenKinds[o.Said.Kind] = true
+		if quotedAt[o.At.UTC()] {
+			continue
+		}
+		member := refOf(*o.Said)
+		members[cmp.Or(member.ID, member.ClientID)] = member
+		kinds = append(kinds, fmt.Sprintf("%.100q", o.Said.Kind))
+		f.quote(o.At, o.Source, describeWarning(o.Said))
+	}
+	if len(kinds) == 0 {
+		return nil
+	}
+	f.Members = sortedRefs(members)
+	f.Says = fmt.Sprintf("The members' logs have warnings: %s.", few(kinds, ", "))
+	return []*finding{f}
+}
+
+// isCurrentWarning reports whether an observation is a warning that is recent or still applies.
+func (h *history) isCurrentWarning(o Observation) bool {
+	if o.Said == nil || !o.Said.isWarning() || h.recovered(o) {
+		return false
+	}
+	if h.endTime().Sub(o.At) <= warnedWithin {
+		return true
+	}
+	// A fallback assignment is logged once, and lasts until the next rebalance.
+	return o.Said.Kind == "fallback" && !slices.ContainsFunc(h.rebalances, func(r *rebalance) bool { return r.at.Sub(o.At) > followWithin })
+}
+
+func describeWarning(e *MemberEvent) string {
+	text := fmt.Sprintf("%s logged %.100q", named(refOf(*e)), e.Kind)
+	if e.Topic != "" {
+		text += fmt.Sprintf(" for the topic %.300q", e.Topic)
+	}
+	if detail := cmp.Or(e.Error, e.Reason); detail != "" {
+		text += fmt.Sprintf(": %.300q", detail)
+	}
+	return text
+}
