@@ -1,6 +1,7 @@
 package consume
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"iter"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/kgox"
@@ -20,6 +22,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/fetch"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/lifecycle"
 )
 
 // ErrRecreated is member.ErrRecreated.
@@ -33,18 +36,16 @@ type Consumer struct {
 	buffer   *buffer.Buffer
 	refusals *refusals
 	fetcher  *fetch.Fetcher
+	handlers *lifecycle.Manager
+	starts   startOffsets
 	limits   blocked.Limits
 
 	mu         sync.Mutex
 	partitions map[topicPartition]*partition
-	lingering  map[topicPartition]*worker  // of released partitions, while their handler is still running
-	paused     map[topicPartition]bool     // by the user; survives a rebalance that returns the partition
-	prepared   map[topicPartition]*opening // warm-ups, until a worker takes them
-	live       map[topicPartition]*opening // from before the open function until after Close
-	run        *Run                        // nil between runs
-	pausedAll  bool                        // also applies to partitions that are assigned later
-	started    bool                        // a Start has succeeded
-	startErr   error                       // of the last opening that ended with a failure or a stall
+	lingering  map[topicPartition]*worker // of released partitions, while their handler is still running
+	paused     map[topicPartition]bool    // by the user; survives a rebalance that returns the partition
+	run        *Run                       // nil between runs
+	pausedAll  bool                       // also applies to partitions that are assigned later
 }
 
 // New returns a consumer without partitions.
@@ -53,18 +54,27 @@ func New(cfg Config) *Consumer {
 		cfg: cfg, client: cfg.Client, buffer: buffer.New(cfg.BufferBytes),
 		limits:     blocked.Limits{StallTimeout: cfg.StallTimeout, FetchWait: kgox.Value[time.Duration](cfg.Client, kgo.FetchMaxWait)},
 		partitions: make(map[topicPartition]*partition), lingering: make(map[topicPartition]*worker),
-		prepared: make(map[topicPartition]*opening),
-		live:     make(map[topicPartition]*opening), paused: make(map[topicPartition]bool),
+		paused: make(map[topicPartition]bool),
 	}
 	co.fetcher = fetch.New(fetch.Config{
 		Client: cfg.Client, Channel: cfg.Channel, Hook: &cfg.Hooks.fetches, Buffer: co.buffer, Session: cfg.Session, Events: cfg.Events,
 		Recreated: co.recreated,
 	})
+	co.handlers = lifecycle.New(lifecycle.Config{
+		DrainTimeout: cfg.DrainTimeout, Backoff: cfg.Backoff, Session: cfg.Session, Budget: cfg.Budget, Events: cfg.Events, Panicked: cfg.Panicked,
+	})
+	co.starts = startOffsets{co, &co.cfg}
 	co.refusals = newRefusals(co.owns, func(now bool) { co.cfg.RefusedChanged(now) })
 	return co
 }
 
 func (co *Consumer) emit(e events.Event) { co.cfg.Events.Emit(e) }
+
+// Prepare implements warmup.Config.Prepare.
+func (co *Consumer) Prepare(tp kgox.TopicPartition, done func()) { co.handlers.Prepare(tp, done) }
+
+// Retain implements warmup.Config.Retain.
+func (co *Consumer) Retain(keep func(kgox.TopicPartition) bool) { co.handlers.Retain(keep) }
 
 // Assign adds partitions, which the consumer must not have. kgo polls them afterwards.
 func (co *Consumer) Assign(added map[string][]int32) {
@@ -106,6 +116,20 @@ func (co *Consumer) Assign(added map[string][]int32) {
 	co.buffer.Divide(len(co.partitions))
 }
 
+// OffsetsFetched is the client's kgo.OnOffsetsFetched.
+func (co *Consumer) OffsetsFetched(ctx context.Context, client *kgo.Client, resp *kmsg.OffsetFetchResponse) error {
+	co.starts.keepMetadata(resp)
+	if co.cfg.OffsetsFetched == nil {
+		return nil
+	}
+	return co.cfg.OffsetsFetched(ctx, client, resp)
+}
+
+// AdjustOffsets is the client's kgo.AdjustFetchOffsetsFn.
+func (co *Consumer) AdjustOffsets(ctx context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
+	return co.starts.adjust(ctx, offsets)
+}
+
 // Revoke drains, commits and releases partitions. It reports whether they were the last ones, and
 // returns ErrUncommitted if handled records will be redelivered.
 func (co *Consumer) Revoke(revoked map[string][]int32) (emptied bool, uncommitted error) {
@@ -123,7 +147,7 @@ func (co *Consumer) Revoke(revoked map[string][]int32) (emptied bool, uncommitte
 	co.fetcher.Flush()
 	_ = co.drain(parts, ErrRevoked) // events report abandoned handlers
 	err := co.cfg.Commits.Final(ctx, forCommit(parts))
-	if co.resolveLate(ctx, parts, true) {
+	if co.starts.resolveLate(ctx, parts, true) {
 		err = co.cfg.Commits.Final(ctx, forCommit(parts))
 	}
 	uncommitted = uncommittedIn(parts, err)
@@ -233,6 +257,24 @@ func (co *Consumer) sorted() []*partition {
 	return parts
 }
 
+// unfinishedWorkers returns the workers that are still running, except those that were abandoned.
+func (co *Consumer) unfinishedWorkers() (workers []*worker) {
+	co.mu.Lock()
+	defer co.mu.Unlock()
+	latest := slices.Collect(maps.Values(co.lingering))
+	for _, p := range co.partitions {
+		latest = append(latest, p.worker())
+	}
+	for _, w := range latest {
+		for w = w.running(); w != nil; w = w.before.running() {
+			if !w.abandoned.Load() {
+				workers = append(workers, w)
+			}
+		}
+	}
+	return workers
+}
+
 // Count returns the number of partitions.
 func (co *Consumer) Count() int {
 	co.mu.Lock()
@@ -250,11 +292,14 @@ func (co *Consumer) Owned() []assign.TopicPartitions {
 // Refused lists the partitions that other members should take, because of StallRelease.
 func (co *Consumer) Refused() map[string][]int32 { return co.refusals.list() }
 
-func (co *Consumer) owns(tp topicPartition) bool {
+// lookup returns a partition, or nil if the consumer does not have it.
+func (co *Consumer) lookup(tp topicPartition) *partition {
 	co.mu.Lock()
 	defer co.mu.Unlock()
-	return co.partitions[tp] != nil
+	return co.partitions[tp]
 }
+
+func (co *Consumer) owns(tp topicPartition) bool { return co.lookup(tp) != nil }
 
 func byTopic(parts iter.Seq[topicPartition]) map[string][]int32 {
 	numbers := make(map[string][]int32)

@@ -14,8 +14,8 @@
 // and commit path, in drain.go.
 //
 // With an [OpenFunc], each partition has a handler of its own, and its worker wraps the same
-// loop in open ─► claim a token ─► Start … Close; see opening.go and tenure.go. A partition
-// has at most one handler at a time, including warm-ups, and lifecycle.go holds its state.
+// loop in open ─► claim a token ─► Start … Close; see package lifecycle. A partition
+// has at most one handler at a time, including warm-ups.
 //
 // A Run has one goroutine that polls, one worker per partition, and a few for commits,
 // progress and stalls. With ByKey, each record in flight has another. The Consumer's lock

@@ -10,6 +10,7 @@ import (
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
+	"github.com/groupkit/groupkit/member/internal/lifecycle"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
@@ -22,7 +23,7 @@ import (
 
 var (
 	// ErrRevoked is member.ErrRevoked.
-	ErrRevoked = errors.New("the partition was revoked")
+	ErrRevoked = lifecycle.ErrRevoked
 	// ErrUncommitted is member.ErrUncommitted.
 	ErrUncommitted = errors.New("handled records were not committed, and will be redelivered")
 	// ErrAbandoned is member.ErrAbandoned.
@@ -126,7 +127,7 @@ func (p *partition) close() {
 
 func (p *partition) closeLocked() {
 	p.drain.close()
-	p.cancelTenureLocked(ErrRevoked, true)
+	p.cancelStartLocked(ErrRevoked)
 	for l := range p.lanesLocked() {
 		if l.call != nil && !l.isOwedLocked() {
 			l.call.askToStop()

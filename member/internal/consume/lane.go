@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/lifecycle"
 )
 
 // A lane makes handler calls one at a time. Each partition has one. With ByKey, that lane only starts
@@ -63,10 +64,10 @@ func (p *partition) inFlight() (calls []*call) {
 	return calls
 }
 
-// cancelCalls cancels the calls in flight, and the tenure.
+// cancelCalls cancels the calls in flight, and ends the binding.
 func (p *partition) cancelCalls(cause error) {
 	p.mu.Lock()
-	p.cancelTenureLocked(cause, false)
+	p.endBindingLocked(cause)
 	p.mu.Unlock()
 	for _, c := range p.inFlight() {
 		c.end(cause)
@@ -77,7 +78,7 @@ func (p *partition) cancelCalls(cause error) {
 func (p *partition) interrupt() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.cancelTenureLocked(errShutDown, true)
+	p.cancelStartLocked(lifecycle.ErrShutDown)
 	for l := range p.lanesLocked() {
 		if l.call != nil && !p.drain.closing {
 			l.call.askToStop()
@@ -175,8 +176,9 @@ func (l *lane) begin(c *call, current *lease.Lease) bool {
 		return false
 	}
 	c.Context, c.cancel = context.WithCancelCause(r.ctx)
-	if c.handle = r.handle; p.tenure != nil {
-		c.handle = p.tenure.handler.Handle
+	c.handle = r.handle
+	if p.binding.handle != nil {
+		c.handle = p.binding.handle
 	}
 	l.call = c
 	l.progressLocked()

@@ -3,167 +3,121 @@ package consume
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/groupkit/groupkit/member/internal/blocked"
-	"github.com/groupkit/groupkit/member/internal/callstate"
+	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/lifecycle"
+	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
-// A stage is how far a partition handler has come. It only advances.
-type stage int
+// An OpenFunc creates the handler of a partition.
+type OpenFunc = lifecycle.OpenFunc
 
-const (
-	stageOpening  stage = iota // the previous handler is closing, or the open function has not succeeded
-	stageStarting              // the handler waits for its partition, or Start has not succeeded
-	stageRunning               // until Close has returned
-)
+// A PartitionHandler is a member.PartitionHandler.
+type PartitionHandler = lifecycle.Handler
 
-// A lifecycle is the state of one partition handler, from before the open function until after Close. Health,
-// the watchdog, warm-ups and the JoinGroup metadata all read it. Its lock is taken last.
-type lifecycle struct {
-	mu    sync.Mutex
-	state lifeState
-	call  *startupCall // nil unless the open function or Start is running
+// ErrNotStarted is member.ErrNotStarted.
+var ErrNotStarted = lifecycle.ErrNotStarted
 
-	announced bool // EventStalled was emitted, and EventRecovered was not
+// TopicID implements member.TopicID.
+func TopicID(ctx context.Context) [16]byte { return lifecycle.TopicID(ctx) }
+
+// A drivenPartition implements lifecycle.Partition.
+type drivenPartition struct {
+	run *Run
+	p   *partition
 }
 
-type lifeState struct {
-	stage    stage
-	progress time.Time       // when a call last began, or reported progress
-	setback  blocked.Setback // why the stage does not advance, which may be a failed commit; At is the first time
-	failures int             // consecutive failed calls
-	failure  error           // of the last call
-	stalled  error           // found by the watchdog
+func (d drivenPartition) ID() topicPartition { return d.p.id }
+
+func (d drivenPartition) Revoked() <-chan struct{} { return d.p.over }
+
+func (d drivenPartition) Expired() <-chan struct{} {
+	d.p.mu.Lock() // a loss closes over and expired together
+	defer d.p.mu.Unlock()
+	return d.p.drain.expired
 }
 
-// problem returns why the open function or Start does not succeed, or nil.
-func (s lifeState) problem() error { return cmp.Or(s.stalled, s.failure) }
-
-// A startupCall is one call of the open function or Start.
-type startupCall struct {
-	callstate.Call // for member.Progress
-
-	cancel   context.CancelCauseFunc
-	seen     int64 // Reports at the last snapshot
-	stalled  bool
-	canceled bool // by the watchdog
+func (d drivenPartition) SetStarting(in *lifecycle.Instance) {
+	d.p.mu.Lock()
+	defer d.p.mu.Unlock()
+	d.p.starting = in
+	d.p.progress = time.Now()
 }
 
-// run calls the open function or Start. cancel must cancel ctx.
-func (l *lifecycle) run(ctx context.Context, cancel context.CancelCauseFunc, f func(context.Context) error) (err error) {
-	c := &startupCall{cancel: cancel}
-	l.mu.Lock()
-	l.call, l.state.progress = c, time.Now()
-	l.mu.Unlock()
-	defer func() {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		switch l.call = nil; {
-		case c.canceled || ctx.Err() != nil: // the result says nothing about the handler
-		case err == nil:
-			l.state.failures, l.state.failure, l.state.stalled = 0, nil, nil
-		default:
-			l.state.failures, l.state.failure, l.state.stalled = l.state.failures+1, err, nil
-		}
-	}()
-	return f(context.WithValue(ctx, callstate.Key{}, &c.Call))
-}
-
-func (l *lifecycle) advance(to stage) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.state.stage, l.state.setback = to, blocked.Setback{}
-}
-
-func (l *lifecycle) setBack(err error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.state.setback = blocked.Setback{Err: err, At: cmp.Or(l.state.setback.At, time.Now())}
-}
-
-// snapshot picks up the Progress calls, and returns the state.
-func (l *lifecycle) snapshot() lifeState {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if c := l.call; c != nil && !c.canceled && c.Reports() != c.seen {
-		c.seen, c.stalled = c.Reports(), false
-		l.state.progress, l.state.stalled = time.Now(), nil
-	}
-	return l.state
-}
-
-// checkStall returns an error once for a call that has been silent for timeout, and cancels the call if
-// cancel is true. It also reports the end of a stall.
-func (l *lifecycle) checkStall(timeout time.Duration, cancel bool) (recovered bool, stalled error) {
-	l.snapshot()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	c, silent := l.call, time.Since(l.state.progress)
-	if c == nil || c.stalled || silent < timeout {
-		if recovered = l.announced && l.state.problem() == nil; recovered {
-			l.announced = false
-		}
-		return recovered, nil
-	}
-	what := "Start"
-	if l.state.stage == stageOpening {
-		what = "the open function"
-	}
-	l.state.stalled = fmt.Errorf("%s has neither returned nor called Progress for %s: %w", what, silent.Round(time.Millisecond), ErrStalled)
-	if c.stalled, c.canceled, l.announced = true, cancel, true; cancel {
-		c.cancel(l.state.stalled)
-	}
-	return false, l.state.stalled
-}
-
-// wasStalled reports whether the watchdog canceled ctx.
-func wasStalled(ctx context.Context) bool { return errors.Is(context.Cause(ctx), ErrStalled) }
-
-// acquire makes o the partition's only live opening, once the previous one is released. It returns false if
-// ctx is canceled first.
-func (co *Consumer) acquire(ctx context.Context, o *opening) bool {
-	for ctx.Err() == nil {
-		co.mu.Lock()
-		previous := co.live[o.id]
-		if previous == nil {
-			co.live[o.id] = o
-		}
-		co.mu.Unlock()
-		if previous == nil {
-			return true
+func (d drivenPartition) AwaitLease() *lease.Lease {
+	r, p := d.run, d.p
+	for !r.isHalted() && !xsync.Closed(p.over) {
+		current, suspended := r.cfg.Session.Lease()
+		p.mu.Lock()
+		fetching := p.watched.stage == blocked.Started
+		p.mu.Unlock()
+		if current != nil && suspended == nil && fetching {
+			return current
 		}
 		select {
-		case <-previous.released:
-		case <-ctx.Done():
+		case <-p.wake:
+		case <-r.halted:
 		}
 	}
-	return false
+	return nil
 }
 
-// release must follow acquire, once the handler is closed or the open function has returned none.
-func (co *Consumer) release(o *opening) {
-	co.mu.Lock()
-	defer co.mu.Unlock()
-	if err := o.snapshot().problem(); err != nil {
-		co.startErr = fmt.Errorf("no partition has started, and %s[%d] has left the member: %w", o.id.Topic, o.id.Partition, err)
+func (d drivenPartition) Bind(b lifecycle.Binding) {
+	d.p.mu.Lock()
+	defer d.p.mu.Unlock()
+	d.p.binding = binding{handle: b.Handle, ctx: b.Context, cancel: b.Cancel}
+}
+
+func (d drivenPartition) Claim(ctx context.Context) (lifecycle.Claim, error) {
+	co, p := d.run.consumer, d.p
+	resolvedLate := co.starts.resolveLate(ctx, []*partition{p}, false)
+	if position := p.Offsets().Position.Offset; resolvedLate && position >= 0 {
+		co.seek(p, position) // kgo may resolve another offset
 	}
-	delete(co.live, o.id)
-	close(o.released)
+	gap := p.isOutOfRange()
+	offsets := p.Offsets()
+	if gap != nil && offsets.Position.Offset < 0 && offsets.Committed.Offset < 0 {
+		d.run.Stop(gap) // there is no offset to store a token with
+		return lifecycle.Claim{}, gap
+	}
+	token, err := co.cfg.Commits.Claim(ctx, p)
+	if err = cmp.Or(err, ctx.Err()); err != nil {
+		return lifecycle.Claim{}, fmt.Errorf("cannot store the partition's fencing token: %w", err)
+	}
+	member, _ := co.client.GroupMetadata()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return lifecycle.Claim{Member: member, Token: token, TopicID: p.offsets.topicID, Guessed: p.offsets.guessed}, nil
 }
 
-// markRunning records that Start has returned nil. ctx is that of Start.
-func (co *Consumer) markRunning(ctx context.Context, o *opening) {
-	co.mu.Lock()
-	defer co.mu.Unlock()
-	o.advance(stageRunning)
-	co.started = co.started || ctx.Err() == nil
+func (d drivenPartition) Exceed(ctx context.Context, token int64) {
+	d.run.cfg.Commits.Exceed(ctx, d.p, token)
 }
 
-// isStartingLocked reports whether the partition waits for its own open function or Start.
-func (p *partition) isStartingLocked() bool {
-	return p.opening != nil && p.waits != errPredecessor && p.opening.snapshot().stage != stageRunning
+func (d drivenPartition) StartFrom(ctx context.Context, offset int64) {
+	starts, p := d.run.consumer.starts, d.p
+	// A revocation makes the seek fail. Until started is set, it also ends the binding, so that the
+	// handler gets no last batch from the wrong offset.
+	starts.startFrom(ctx, p, offset)
+	p.mu.Lock()
+	p.binding.started = true
+	p.mu.Unlock()
+	starts.emitHeldGap(p)
+	d.SetStarting(nil)
+}
+
+func (d drivenPartition) Work() { d.run.work(d.p) }
+
+func (d drivenPartition) Unbind() { d.Bind(lifecycle.Binding{}) }
+
+func (d drivenPartition) Rewind() bool {
+	p := d.p
+	p.mu.Lock()
+	closing := p.drain.closing
+	offset := p.seeks.restart(p.offsets.committed.Offset, p.offsets.position.Offset)
+	p.mu.Unlock()
+	return !closing && d.run.consumer.seek(p, offset)
 }

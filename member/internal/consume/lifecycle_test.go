@@ -91,7 +91,7 @@ func withScripts(t *testing.T, onStall StallAction, first, others script, test f
 		r.Stop(nil)
 		r.cancel(nil)
 		r.helpers.Wait()
-		r.openings.Wait()
+		<-r.handlers.Stop()
 		<-f.p.worker().done
 	})
 }
@@ -151,50 +151,6 @@ func TestAWarmUpIsNotAFirstStart(t *testing.T) {
 			t.Errorf("got the unstarted partitions %v, want none: the state is loaded", got)
 		}
 	})
-}
-
-func TestARunningMemberIsUnreadyWhileAWarmUpKeepsFailing(t *testing.T) {
-	var repaired atomic.Bool
-	flaky := func(context.Context) error { return map[bool]error{false: errBroken}[repaired.Load()] }
-	withScripts(t, StallReport, script{}, script{open: flaky}, func(t *testing.T, f *fixture, _ *Run) {
-		f.Prepare(warm, func() {})
-		f.wantStarting(t, "after one failure", false, nil)
-		time.Sleep(time.Second)
-		f.wantStarting(t, "after two failures", true, errBroken)
-		failing := f.Failing()
-		repaired.Store(true)
-		time.Sleep(time.Second)
-		f.wantStarting(t, "after a success", false, nil)
-		if !failing[warm] || len(failing) != 1 || len(f.Failing()) > 0 {
-			t.Errorf("got the failing partitions %v and then %v, want t[1] and then none", failing, f.Failing())
-		}
-	})
-}
-
-func TestAPartitionIsOpenedOnlyAfterItsPreviousHandlerHasClosed(t *testing.T) {
-	for name, c := range map[string]struct{ load, want time.Duration }{
-		"running":        {0, 3 * time.Second},
-		"abandoned open": {2 * time.Second, 5 * time.Second},
-	} {
-		t.Run(name, func(t *testing.T) {
-			var opened atomic.Pointer[time.Time] // the latest call
-			s := script{
-				open:  func(context.Context) error { opened.Store(new(time.Now())); time.Sleep(c.load); return nil },
-				close: func(context.Context) error { time.Sleep(3 * time.Second); return nil },
-			}
-			withScripts(t, StallReport, s, s, func(t *testing.T, f *fixture, _ *Run) {
-				first := *opened.Load()
-				f.lose()
-				f.Prepare(owned, func() {})
-				synctest.Wait()
-				f.Prepare(owned, func() {}) // cancels the first warm-up, which must not let this one pass
-				time.Sleep(10 * time.Second)
-				if got := opened.Load().Sub(first); got != c.want {
-					t.Errorf("got the last open after %s, want it after %s", got, c.want)
-				}
-			})
-		})
-	}
 }
 
 func TestProgressRestartsTheStartTimeout(t *testing.T) {
@@ -283,7 +239,7 @@ func TestALateCloseIsCanceledBeforeTheRunAbandonsIt(t *testing.T) {
 		f.Prepare(warm, func() {})
 		synctest.Wait()
 		r.Stop(nil)
-		if err := r.stopOpenings()(); err != nil {
+		if err := r.stopHandlers()(); err != nil {
 			t.Errorf("got %v, want Close to be canceled in time", err)
 		}
 	})

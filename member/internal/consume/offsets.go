@@ -27,7 +27,7 @@ type offsetTracker struct {
 
 	metadata string             // of the commit that kgo fetched
 	passed   memberbytes.Passed // the latest offsets that held no record for the handler
-	heldGap  *events.Event      // see partition.holdGap
+	heldGap  *events.Event      // see startOffsets.reportGap
 }
 
 func newOffsetTracker() offsetTracker {

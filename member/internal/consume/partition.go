@@ -8,6 +8,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/buffer"
 	"github.com/groupkit/groupkit/member/internal/completion"
 	"github.com/groupkit/groupkit/member/internal/fetch"
+	"github.com/groupkit/groupkit/member/internal/lifecycle"
 	"github.com/groupkit/groupkit/member/internal/meter"
 	"github.com/groupkit/groupkit/member/internal/retry"
 	"github.com/groupkit/groupkit/member/internal/xsync"
@@ -48,9 +49,9 @@ type partition struct {
 	phase phase
 	last  *worker // nil before the first
 
-	// With an OpenFunc; see tenure.go.
-	opening *opening // of the current handler
-	tenure  *tenure
+	// With an OpenFunc; see drivenPartition.
+	binding  binding
+	starting *lifecycle.Instance // the handler that the records wait for, or nil
 
 	// These parts have no lock of their own, and change only through their methods.
 	queue   recordQueue
@@ -81,7 +82,38 @@ func (p *partition) notify() { xsync.Signal(p.wake) }
 
 // mayHandleLocked reports whether a handler may be called. A closing partition also requires the call to be owed.
 func (p *partition) mayHandleLocked() bool {
-	return p.gate.isOpen() && !p.drain.isExpired() && !p.tenureEndedLocked()
+	return p.gate.isOpen() && !p.drain.isExpired() && !p.binding.hasEnded()
+}
+
+// isOutOfRange returns the gap at which the run has to stop, or nil.
+func (p *partition) isOutOfRange() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.gate.outOfRange
+}
+
+// isStartingLocked reports whether the partition waits for its own open function or Start.
+func (p *partition) isStartingLocked() bool { return p.starting != nil && p.waits != errPredecessor }
+
+func (p *partition) currentBinding() binding {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.binding
+}
+
+// endBindingLocked cancels the context of the partition's own handler, if it has one.
+func (p *partition) endBindingLocked(cause error) {
+	if p.binding.cancel != nil {
+		p.binding.cancel(cause)
+		p.notify()
+	}
+}
+
+// cancelStartLocked is like endBindingLocked, but a started handler keeps its context for its last calls.
+func (p *partition) cancelStartLocked(cause error) {
+	if !p.binding.started {
+		p.endBindingLocked(cause)
+	}
 }
 
 // setPhase advances the phase. Calls in flight are asked to stop, and canceled with cause if the partition
@@ -103,7 +135,7 @@ func (p *partition) setPhase(to phase, cause error) {
 	p.drain.expire()
 	p.notify()
 	p.dropLocked(cause)
-	p.cancelTenureLocked(cause, false)
+	p.endBindingLocked(cause)
 	for l := range p.lanesLocked() {
 		if l.call != nil {
 			l.call.end(cause)

@@ -25,7 +25,7 @@ func (p *partition) Offsets() commit.Offsets {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	position := p.positionLocked()
-	if p.awaitsCloseLocked() {
+	if p.binding.holdsCommit(p.drain.closing) {
 		position = p.offsets.committed
 	}
 	return commit.Offsets{

@@ -11,6 +11,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/fetch"
 	"github.com/groupkit/groupkit/member/internal/retry"
+	"github.com/groupkit/groupkit/member/internal/start"
 )
 
 // Verify implements fetch.Partition.
@@ -57,4 +58,14 @@ func (p *partition) WithCursor(f func(*fetch.Cursor, fetch.State)) {
 		OffsetUnread:  p.watched.stage == blocked.AwaitingOffset,
 		CommitMissing: unresolved != nil && unresolved.offset == kgo.NewOffset().AtCommitted(),
 	})
+}
+
+// reportGapLocked returns the event of a gap. If stop is true, the partition's worker stops the run.
+func (p *partition) reportGapLocked(g start.Gap, stop bool) events.Event {
+	e := g.Event(p.id, stop)
+	if stop {
+		p.gate.setOutOfRange(e.Err)
+		p.notify()
+	}
+	return e
 }

@@ -1,7 +1,6 @@
 package consume
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,11 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/member/internal/blocked"
-	"github.com/groupkit/groupkit/member/internal/events"
 )
-
-// progressInterval is how often the progress of all partitions is sampled.
-const progressInterval = 5 * time.Second
 
 // partitionProgress is what the progress rule keeps for one partition. The partition's lock guards it.
 type partitionProgress struct {
@@ -37,65 +32,6 @@ type handlerFailure struct {
 	last   time.Time // the partition's latest failure, also of another key
 }
 
-// watchProgress keeps end offsets current and reports blocked partitions, until the run ends.
-func (r *Run) watchProgress() {
-	co := r.consumer
-	ctx, cancel := context.WithCancel(r.ctx)
-	defer cancel()
-	r.helpers.Go(func() {
-		<-r.halted
-		cancel()
-	})
-	ticker := time.NewTicker(progressInterval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-		case <-r.halted:
-			return
-		}
-		parts := co.sorted()
-		var stale []*endQuery
-		for _, p := range parts {
-			e, query := co.sample(p)
-			if e.Kind != "" {
-				co.emit(e)
-			}
-			if query != nil {
-				stale = append(stale, query)
-			}
-		}
-		if len(stale) > 0 {
-			r.refreshEnds(ctx, stale)
-		}
-	}
-}
-
-// sample applies the rule to a partition. It returns the event that is due, if any, and a query if
-// the end offset has to be requested.
-func (co *Consumer) sample(p *partition) (e events.Event, query *endQuery) {
-	facts := co.fetchFacts(p, true)
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	now := time.Now()
-	v := p.judgeLocked(now, facts, co.limits)
-	if p.phase != open {
-		return events.Event{}, nil
-	}
-	p.meterArrivalsLocked(now)
-	if p.watched.NeedsEnd(now) {
-		query = &endQuery{partition: p, at: now, next: p.fetch.Next(), idle: p.isIdleLocked(), unplaced: p.handledUpToLocked() < 0}
-	}
-	return events.Event{Kind: p.watched.Announce(now, v), Topic: p.id.Topic, Partition: p.id.Partition, Reason: string(v.Blocker), Err: v.Err}, query
-}
-
-// fetchFacts returns the facts about a partition that its own lock does not guard.
-func (co *Consumer) fetchFacts(p *partition, running bool) blocked.Facts {
-	f := co.fetcher.Facts(p.id)
-	f.Active = running
-	return f
-}
-
 // judgeLocked completes the facts and applies the rule.
 func (p *partition) judgeLocked(now time.Time, f blocked.Facts, limits blocked.Limits) blocked.Diagnosis {
 	w := &p.watched
@@ -111,9 +47,11 @@ func (p *partition) judgeLocked(now time.Time, f blocked.Facts, limits blocked.L
 	f.Handler, f.Commit = w.failure.Setback, w.commitFailure
 	f.LastFailure = w.failure.last
 	if p.isStartingLocked() {
-		s := p.opening.snapshot()
-		if f.Startup, f.StartStalled = s.setback, s.stalled; f.Startup.Err == nil {
-			f.Startup.At = slices.MaxFunc([]time.Time{p.progress, s.progress}, time.Time.Compare)
+		s := p.starting.State()
+		f.Startup = s.Setback
+		f.StartStalled = s.Stalled
+		if f.Startup.Err == nil {
+			f.Startup.At = slices.MaxFunc([]time.Time{p.progress, s.Progress}, time.Time.Compare)
 		}
 	}
 	for l := range p.lanesLocked() {
@@ -204,6 +142,6 @@ func (p *partition) setStage(stage blocked.Stage) {
 	defer p.mu.Unlock()
 	if p.watched.stage != blocked.Started {
 		p.watched.stage = stage
-		p.notify() // see beginTenure
+		p.notify() // see drivenPartition.AwaitLease
 	}
 }

@@ -78,12 +78,12 @@ func TestTheOffsetOfStartIsValidatedInsteadOfTheCommit(t *testing.T) {
 				log, p := &logOf{Log: kgox.Log{Start: 20, End: 40}, resets: !stop}, f.assign(1, 0)
 				f.cfg.Starts, f.Consumer.run = log, &Run{open: func(context.Context, topicPartition) (PartitionHandler, error) { return nil, nil }}
 				p.offsets.setMetadata(c.metadata)
-				f.resolve(t.Context(), []*startQuery{{of: p, offset: kgo.NewOffset().At(c.committed), committed: at(c.committed)}})
+				f.starts.resolve(t.Context(), []*startQuery{{of: p, offset: kgo.NewOffset().At(c.committed), committed: at(c.committed)}})
 				if got := p.Offsets().Committed.Offset; got != c.committed {
 					t.Errorf("%s, stop %t: got committed offset %d for the fencing token, want %d", name, stop, got, c.committed)
 				}
-				f.startFrom(t.Context(), p, c.stored)
-				f.emitHeldGap(p)
+				f.starts.startFrom(t.Context(), p, c.stored)
+				f.starts.emitHeldGap(p)
 
 				gaps, stops := f.eventsOf(events.OutOfRange), stop && c.gapAt >= 0
 				if c.gapAt < 0 && len(gaps) > 0 || c.gapAt >= 0 && (len(gaps) != 1 || gaps[0].Offset != c.gapAt) || (p.isOutOfRange() != nil) != stops {
@@ -107,9 +107,9 @@ func TestARevocationDuringStartDoesNotStopAtTheOverriddenCommit(t *testing.T) {
 	withConsumer(t, Options{StopOnOutOfRange: true}, func(t *testing.T, f *fixture) {
 		p := f.assign(1, 0)
 		f.cfg.Starts = &logOf{Log: kgox.Log{Start: 20, End: 40}}
-		f.resolve(t.Context(), []*startQuery{{of: p, offset: kgo.NewOffset().At(10), committed: at(10)}})
+		f.starts.resolve(t.Context(), []*startQuery{{of: p, offset: kgo.NewOffset().At(10), committed: at(10)}})
 		p.setPhase(draining, nil)
-		f.startFrom(t.Context(), p, 22)
+		f.starts.startFrom(t.Context(), p, 22)
 		if err, position := p.isOutOfRange(), p.Offsets().Position.Offset; err != nil || position >= 0 {
 			t.Errorf("got the error %v and position %d, want no error and nothing to commit", err, position)
 		}

@@ -1,8 +1,6 @@
 package consume
 
 import (
-	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -38,6 +36,13 @@ func (co *Consumer) Status() []Status {
 		all[i] = p.status(co.fetchFacts(p, running), co.limits)
 	}
 	return all
+}
+
+// fetchFacts returns the facts about a partition that its own lock does not guard.
+func (co *Consumer) fetchFacts(p *partition, running bool) blocked.Facts {
+	f := co.fetcher.Facts(p.id)
+	f.Active = running
+	return f
 }
 
 func (p *partition) status(facts blocked.Facts, limits blocked.Limits) Status {
@@ -80,48 +85,21 @@ func (co *Consumer) Starting() (unready bool, err error) {
 	if co.run == nil || co.run.open == nil {
 		return false, nil
 	}
-	for _, tp := range slices.SortedFunc(maps.Keys(co.live), topicPartition.Compare) {
-		s := co.live[tp].snapshot()
-		if s.problem() != nil && (!co.started || co.prepared[tp] != nil && (s.failures > 1 || s.stalled != nil)) {
-			return true, fmt.Errorf("%s[%d] cannot start: %w", tp.Topic, tp.Partition, s.problem())
-		}
-	}
-	if co.started {
-		return false, nil
-	}
-	return co.startErr != nil || len(co.partitions)+len(co.prepared) > 0, co.startErr
+	return co.handlers.Starting(len(co.partitions))
 }
 
 // Failing implements warmup.Config.Failing.
-func (co *Consumer) Failing() map[kgox.TopicPartition]bool {
-	co.mu.Lock()
-	defer co.mu.Unlock()
-	failing := make(map[topicPartition]bool)
-	for tp, o := range co.live {
-		if o.snapshot().problem() != nil {
-			failing[tp] = true
-		}
-	}
-	return failing
-}
+func (co *Consumer) Failing() map[kgox.TopicPartition]bool { return co.handlers.Failing() }
 
-// Unstarted lists the owned partitions whose own handler has not started. It omits those that were warmed up and
-// have not failed: they are about to start, sooner than they could on another member. After the cold start it lists
-// only those that fail, because the next owner may be a broken release.
+// Unstarted lists the owned partitions whose own handler has not started; see lifecycle.Instance.IsUnstarted.
 func (co *Consumer) Unstarted() map[string][]int32 {
 	var unstarted []topicPartition
 	for _, p := range co.sorted() {
 		p.mu.Lock()
-		o := p.opening
-		p.mu.Unlock()
-		if o == nil {
-			continue
-		}
-		s := o.snapshot()
-		loading := !o.proven && (s.stage == stageOpening || s.stage == stageStarting && o.ready == nil)
-		if loading || s.stage != stageRunning && s.problem() != nil {
+		if p.starting != nil && p.starting.IsUnstarted() {
 			unstarted = append(unstarted, p.id)
 		}
+		p.mu.Unlock()
 	}
 	return byTopic(slices.Values(unstarted))
 }

@@ -1,17 +1,15 @@
 package consume
 
 import (
-	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/lifecycle"
 )
 
 // ErrStalled is member.ErrStalled.
-var ErrStalled = errors.New("a handler made no progress")
+var ErrStalled = lifecycle.ErrStalled
 
 // These are reported like ErrStalled, but Config.OnStall does not apply: there is no handler to cancel.
 var (
@@ -66,40 +64,24 @@ func (r *Run) watchStarts() {
 		case <-r.halted:
 			return
 		}
-		co.mu.Lock()
-		live := slices.SortedFunc(maps.Values(co.live), func(a, b *opening) int { return a.id.Compare(b.id) })
-		co.mu.Unlock()
-		for _, o := range live {
-			e := events.Event{Kind: events.Recovered, Topic: o.id.Topic, Partition: o.id.Partition}
-			recovered, stalled := o.checkStall(r.cfg.StartTimeout, r.cfg.OnStall != StallReport)
-			if stalled != nil {
-				e.Kind, e.Err = events.Stalled, fmt.Errorf("%s[%d]: %w", o.id.Topic, o.id.Partition, stalled)
+		co.handlers.CheckStalls(r.cfg.StartTimeout, r.cfg.OnStall != StallReport, func(tp topicPartition, cause error) {
+			switch r.cfg.OnStall {
+			case StallLeave:
+				r.cfg.Leave(cause)
+			case StallRelease:
+				co.refusals.add(tp, func() stallState { return startStallState(co.handlers.State(tp)) })
 			}
-			if recovered || stalled != nil {
-				co.emit(e)
-			}
-			if stalled != nil && r.cfg.OnStall == StallLeave {
-				r.cfg.Leave(e.Err)
-			} else if stalled != nil && r.cfg.OnStall == StallRelease {
-				co.refusals.add(o.id, func() stallState { return co.startStallState(o.id) })
-			}
-		}
+		})
 		co.refusals.update()
 	}
 }
 
 // startStallState returns the state of a partition whose open function or Start has stalled.
-func (co *Consumer) startStallState(tp topicPartition) stallState {
-	co.mu.Lock()
-	o := co.live[tp]
-	co.mu.Unlock()
-	if o == nil {
-		return stallReturned
-	}
-	switch s := o.snapshot(); {
-	case s.stalled != nil:
+func startStallState(s lifecycle.State) stallState {
+	switch {
+	case s.Stalled != nil:
 		return stallHanging
-	case s.stage == stageRunning:
+	case s.Stage == lifecycle.Running:
 		return stallResolved
 	}
 	return stallReturned

@@ -1,4 +1,4 @@
-package consume
+package lifecycle
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/request"
 )
 
@@ -20,15 +21,15 @@ func TopicID(ctx context.Context) [16]byte {
 	return id
 }
 
-// withTopicID returns an open function whose handlers each belong to one topic ID.
-func (co *Consumer) withTopicID(open OpenFunc) OpenFunc {
+// WithTopicID returns an open function whose handlers each belong to one topic ID, or nil if open is nil.
+func WithTopicID(ch *channel.Channel, open OpenFunc) OpenFunc {
 	if open == nil {
 		return nil
 	}
-	return func(ctx context.Context, tp kgox.TopicPartition) (_ PartitionHandler, err error) {
-		id := co.cfg.Channel.TopicID(tp.Topic)
+	return func(ctx context.Context, tp kgox.TopicPartition) (_ Handler, err error) {
+		id := ch.TopicID(tp.Topic)
 		if id == [16]byte{} { // kgo has pruned its cache, or the brokers have no topic IDs
-			if id, err = request.TopicID(ctx, co.cfg.Channel, tp.Topic); err != nil {
+			if id, err = request.TopicID(ctx, ch, tp.Topic); err != nil {
 				return nil, err
 			}
 		}
@@ -42,7 +43,7 @@ type topicHandler struct {
 	open      OpenFunc
 	partition kgox.TopicPartition
 	id        [16]byte
-	handler   PartitionHandler // nil if the replacement failed to open or start
+	handler   Handler // nil if the replacement failed to open or start
 }
 
 func (h *topicHandler) openFor(ctx context.Context, id [16]byte) error {
@@ -79,7 +80,8 @@ func (h *topicHandler) Handle(ctx context.Context, records []*kgo.Record) error 
 
 func (h *topicHandler) Close(ctx context.Context, cause error) error {
 	handler := h.handler
-	if h.handler = nil; handler == nil {
+	h.handler = nil
+	if handler == nil {
 		return nil
 	}
 	return handler.Close(ctx, cause)

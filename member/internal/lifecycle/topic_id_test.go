@@ -1,4 +1,4 @@
-package consume
+package lifecycle
 
 import (
 	"context"
@@ -17,7 +17,7 @@ import (
 
 // An idHandler logs its calls with the first byte of the topic ID.
 type idHandler struct {
-	PartitionHandler
+	Handler
 	calls *[]string
 }
 
@@ -31,7 +31,7 @@ func (h idHandler) Close(_ context.Context, cause error) error {
 	return nil
 }
 
-func TestAHandlerIsStartedForTheTopicItWasOpenedFor(t *testing.T) {
+func TestTopicIDIsTheSameInOpenAndStart(t *testing.T) {
 	for name, c := range map[string]struct {
 		assigned byte
 		failures int
@@ -44,8 +44,9 @@ func TestAHandlerIsStartedForTheTopicItWasOpenedFor(t *testing.T) {
 	} {
 		var calls []string
 		failures := c.failures
-		h := &topicHandler{open: func(ctx context.Context, _ kgox.TopicPartition) (PartitionHandler, error) {
-			if calls = append(calls, fmt.Sprint("open ", TopicID(ctx)[0])); len(calls) > 1 && failures > 0 {
+		h := &topicHandler{open: func(ctx context.Context, _ kgox.TopicPartition) (Handler, error) {
+			calls = append(calls, fmt.Sprint("open ", TopicID(ctx)[0]))
+			if len(calls) > 1 && failures > 0 {
 				failures--
 				return nil, errors.ErrUnsupported
 			}
@@ -62,13 +63,14 @@ func TestAHandlerIsStartedForTheTopicItWasOpenedFor(t *testing.T) {
 }
 
 // The replacement is opened with the context of Start, which is canceled if Start fails.
-func TestAReplacementHandlerDoesNotOutliveItsContext(t *testing.T) {
-	opens, starts, closes := 0, 0, 0
-	h := &topicHandler{open: func(opened context.Context, _ kgox.TopicPartition) (PartitionHandler, error) {
+func TestTopicIDReplacementDoesNotOutliveItsContext(t *testing.T) {
+	var opens, starts, closes int
+	h := &topicHandler{open: func(opened context.Context, _ kgox.TopicPartition) (Handler, error) {
 		opens++
 		return script{
 			start: func(context.Context) error {
-				if starts++; starts == 1 {
+				starts++
+				if starts == 1 {
 					return errBroken
 				}
 				return opened.Err()
@@ -87,12 +89,12 @@ func TestAReplacementHandlerDoesNotOutliveItsContext(t *testing.T) {
 	}
 }
 
-func TestOpenRequestsATopicIDThatKgoLacks(t *testing.T) {
+func TestTopicIDIsRequestedIfKgoLacksIt(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := kafkatest.NewCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))
-		co := &Consumer{cfg: Config{Channel: channel.For(cluster.NewClient(t), kgox.Settings{})}}
+		ch := channel.For(cluster.NewClient(t), kgox.Settings{})
 		var got [16]byte
-		open := co.withTopicID(func(ctx context.Context, _ kgox.TopicPartition) (PartitionHandler, error) {
+		open := WithTopicID(ch, func(ctx context.Context, _ kgox.TopicPartition) (Handler, error) {
 			got = TopicID(ctx)
 			return idHandler{}, nil
 		})
