@@ -279,6 +279,7 @@ func (r *liveReset) move(ctx context.Context) error {
 			if now, ok := committed[row.TopicPartition]; ok {
 				to.Metadata = memberbytes.RestoreNotes(to.Metadata, now.Metadata, fence)
 			}
+			to.Metadata = memberbytes.WithoutTopicID(to.Metadata)
 			to.Metadata = memberbytes.MarkMoved(to.Metadata, r.id)
 			row.To = &to
 		}

@@ -185,7 +185,7 @@ func (a *Actor) PlanReset(ctx context.Context, group string, position Position, 
 func (p *PartitionReset) aim(offset int64) []inspect.Problem {
 	p.To = &Commit{Offset: offset, LeaderEpoch: -1}
 	if p.From != nil && memberbytes.HasNotes(p.From.Metadata) {
-		p.To.Metadata = p.From.Metadata // other clients' metadata describes the old offset, and is dropped
+		p.To.Metadata = memberbytes.WithoutTopicID(p.From.Metadata) // other clients' metadata describes the old offset, and is dropped
 	}
 	return p.clamp()
 }

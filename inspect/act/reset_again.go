@@ -20,7 +20,7 @@ const CodeTopicRecreated inspect.Code = "TOPIC_RECREATED"
 //
 // As with [Actor.PlanReset], an offset that is now out of range is replaced by the nearest valid
 // one, with a warning. If a topic was recreated since the offsets were saved, it warns with
-// [CodeTopicRecreated].
+// [CodeTopicRecreated], and the saved offsets apply to the new topic.
 func (a *Actor) PlanUndo(ctx context.Context, before SavedOffsets) (inspect.Answer[*Reset], error) {
 	wanted := make([]PartitionReset, 0, len(before.Offsets))
 	for _, saved := range before.Offsets {
@@ -143,6 +143,7 @@ func (a *Actor) planCommits(ctx context.Context, cluster *string, group string, 
 				now = row.From.Metadata
 			}
 			to.Metadata = memberbytes.RestoreNotes(to.Metadata, now, fence)
+			to.Metadata = memberbytes.WithoutTopicID(to.Metadata)
 			row.To = &to
 		}
 		if _, err := logs.find(&row, ToEnd()); err != nil {

@@ -121,3 +121,26 @@ func TestPlanOnANewClusterLooksUpNoCoordinator(t *testing.T) {
 		}
 	})
 }
+
+// Members discard an offset whose metadata names another topic ID.
+func TestResetDropsTheTopicID(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		_, client, _ := newFilledGroup(t)
+		actor := act.New(client)
+		commitWithMetadata(t, client, "orders", 0, 3, "a groupkit.fence=7 groupkit.id=FDVwRwQtPaxA groupkit.partitions=2")
+		var saved act.SavedOffsets
+		apply := func(step string, plan inspect.Answer[*act.Reset]) {
+			if _, err := actor.Reset(t.Context(), plan, func(s act.SavedOffsets) error { saved = s; return nil }); err != nil {
+				t.Fatal(err)
+			}
+			const want = "a groupkit.fence=7 groupkit.partitions=2"
+			if got := metadataOf(t, client, "orders", 0); got != want {
+				t.Errorf("after the %s: got metadata %q, want %q", step, got, want)
+			}
+		}
+		plan, _ := actor.PlanReset(t.Context(), "workers", act.ToOffset(3), inOrders(0))
+		apply("reset", plan)
+		plan, _ = actor.PlanUndo(t.Context(), saved)
+		apply("undo", plan)
+	})
+}

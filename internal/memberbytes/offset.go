@@ -47,6 +47,12 @@ func (o TopicOffset) Contradicts(metadata string) bool {
 	return applies && len(noted) == len(topic) && noted != topic
 }
 
+// WithoutTopicID removes the note of [TopicOffset.Note] from offset metadata. A reset chooses an offset
+// in the topic as it is now, and members would discard that offset if its note named an earlier topic.
+func WithoutTopicID(metadata string) string {
+	return strings.Replace(metadata, idNote+readNote(metadata, idNote), "", 1)
+}
+
 // Passed is a range of offsets without records for the handler, such as transaction markers. To is exclusive.
 type Passed struct{ From, To int64 }
 
