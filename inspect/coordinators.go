@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -49,7 +50,8 @@ type Coordinator struct {
 	// are nil if the setting could not be read.
 	MinISR      *int32 `json:"minIsr"`
 	UnderMinISR *bool  `json:"underMinIsr"`
-	// Coordinator is the broker that FindCoordinator returned, or nil if it returned none.
+	// Coordinator is the broker that FindCoordinator returned, or nil if it returned none. If the
+	// brokers conceal Topic, it is the broker that lists or describes the group.
 	Coordinator *int32 `json:"coordinator"`
 	// Agrees reports whether both ways of finding the coordinator give the same broker. It is true
 	// if the fields Leader and Coordinator are equal, and no broker names a different coordinator.
@@ -67,9 +69,13 @@ type Coordinator struct {
 // [CreateInternalTopics] is set. Otherwise each result has a hash but no coordinator, and a problem
 // code gives the reason:
 //
-//   - The topic does not exist: [CodeOffsetsTopicAbsent].
+//   - The topic does not exist: [CodeOffsetsTopicAbsent]. The message says if there are too few
+//     brokers to create it, which requires DESCRIBE_CONFIGS on the cluster.
 //   - DESCRIBE on the topic is denied, and no broker coordinates a visible group: [CodeNotAuthorized].
-//   - The brokers hide the topic, as some managed services do: [CodeOffsetsTopicConcealed].
+//
+// Some services have groups, but hide the topic or have none. The coordinator is then the broker that
+// lists or describes the group. The partition and its health are unknown, and the answer warns with
+// [CodeOffsetsTopicConcealed].
 //
 // The coordinator should be the leader of the group's partition of __consumer_offsets. If
 // FindCoordinator names another broker, Coordinators checks again after a short pause, because a
@@ -134,6 +140,7 @@ func (in *Inspector) coordinators(ctx context.Context, kind rpc.CoordinatorKind,
 	}
 	answer.ClusterID = clusterID
 
+	requiredBrokers := in.cluster.RequiredBrokers(ctx, topic) // waiting for the topic can use up ctx
 	var named map[string]rpc.CoordinatorOrProblem
 	switch {
 	case !topic.MayBeAbsent(), in.createInternalTopics:
@@ -144,8 +151,11 @@ func (in *Inspector) coordinators(ctx context.Context, kind rpc.CoordinatorKind,
 		}
 	case topic.Absent && kind.Topic == rpc.OffsetsTopicName:
 		if again, metadata, err := in.cluster.OffsetsTopicAndBrokers(ctx); err == nil {
-			in.cluster.ListAndDetectConcealed(ctx, again, metadata.Brokers)
+			listing := in.cluster.ListAndDetectConcealed(ctx, again, metadata.Brokers)
 			topic = again
+			if topic.Concealed {
+				named = in.cluster.ConcealedCoordinators(ctx, metadata.Brokers, listing, names)
+			}
 		}
 		if !topic.MayBeAbsent() { // created meanwhile
 			named = in.cluster.FindCoordinatorsOf(ctx, kind, names)
@@ -177,13 +187,20 @@ func (in *Inspector) coordinators(ctx context.Context, kind rpc.CoordinatorKind,
 		case named == nil && (topic.Hidden || topic.Concealed):
 			p.Message += "; FindCoordinator was not sent, because it could create the topic; grant that ACL, or allow the topic to be created (CreateInternalTopics, --create-internal-topic)"
 			answer.missing(p)
+		case named == nil && requiredBrokers > len(topic.Brokers):
+			p.Message = topic.WhyNotCreated(requiredBrokers)
+			answer.missing(p)
 		case named == nil:
 			p.Message += "; to find the coordinator now, allow the topic to be created (CreateInternalTopics, --create-internal-topic)"
 			answer.missing(p)
 		case !topic.MayBeAbsent():
 			answer.missing(p)
+		case topic.Absent && !anyCoordinator(rows):
+			answer.warn(p)
+			explainUnavailable(named, topic.WhyNotCreated(requiredBrokers))
 		default:
 			// The brokers return coordinators without the topic, so only the placement is unknown.
+			p.Message = "cannot verify the partition, its leader, epoch and ISR, or whether the coordinator agrees with them: " + p.Message
 			answer.warn(p)
 		}
 	}
@@ -199,6 +216,19 @@ func (in *Inspector) coordinators(ctx context.Context, kind rpc.CoordinatorKind,
 	silent, _ := in.unresponsive(ctx, coordinators, "a coordinator")
 	answer.missing(silent...)
 	return answer, nil
+}
+
+func anyCoordinator(rows []Coordinator) bool {
+	return slices.ContainsFunc(rows, func(row Coordinator) bool { return row.Coordinator != nil })
+}
+
+// explainUnavailable adds the cause to each COORDINATOR_NOT_AVAILABLE, in place of the advice to try again.
+func explainUnavailable(named map[string]rpc.CoordinatorOrProblem, cause string) {
+	for name, result := range named {
+		if result.Problem != nil && errors.Is(result.Problem.Cause, kerr.CoordinatorNotAvailable) {
+			result.Problem.Message = fmt.Sprintf("cannot find the coordinator of %q: %s", name, cause)
+		}
+	}
 }
 
 // coordinatesGroups reports whether a broker lists any group, or responds as the coordinator of one

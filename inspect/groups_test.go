@@ -98,8 +98,8 @@ func TestListedGroupsRevealAConcealedTopic(t *testing.T) {
 			t.Errorf("got error %v, errors %+v; want %s", err, history.Errors, inspect.CodeOffsetsTopicConcealed)
 		}
 		coordinators, err := in.Coordinators(testContext(t), "workers")
-		if got := codes(coordinators.Errors); err != nil || !slices.Equal(got, []inspect.Code{inspect.CodeOffsetsTopicConcealed}) {
-			t.Errorf("got error %v, errors %+v; want %s", err, coordinators.Errors, inspect.CodeOffsetsTopicConcealed)
+		if got := codes(coordinators.Warnings); err != nil || !slices.Equal(got, []inspect.Code{inspect.CodeOffsetsTopicConcealed}) {
+			t.Errorf("got error %v, warnings %+v; want %s", err, coordinators.Warnings, inspect.CodeOffsetsTopicConcealed)
 		}
 		groups, err := in.Groups(testContext(t), "nobody")
 		// The coordinator confirms that the group does not exist.

@@ -45,6 +45,8 @@ type CoordinatorKind struct {
 	ACL    func(name string) string
 	// countConfig is the broker setting for the partition count with which the topic is created.
 	countConfig string
+	// replicasConfig is the broker setting for the replication factor with which the topic is created.
+	replicasConfig string
 	// beforeRestart is the advice to follow before restarting brokers after a resize.
 	beforeRestart string
 }
@@ -53,19 +55,22 @@ var (
 	GroupKind = CoordinatorKind{
 		Name: "group", What: "group", The: "the group", first: "the first consumer",
 		Topic: OffsetsTopicName, key: 0, absent: problem.OffsetsTopicAbsent,
-		countConfig: "offsets.topic.num.partitions", beforeRestart: "save their committed offsets",
+		replicasConfig: "offsets.topic.replication.factor",
+		countConfig:    "offsets.topic.num.partitions", beforeRestart: "save their committed offsets",
 		ACL: func(name string) string { return fmt.Sprintf("DESCRIBE on the group %q", name) },
 	}
 	TransactionKind = CoordinatorKind{
 		Name: "transaction", What: "transactional id", The: "the transactional id", first: "the first transactional producer",
 		Topic: "__transaction_state", key: 1, absent: problem.StateTopicAbsent,
-		countConfig: "transaction.state.log.num.partitions", beforeRestart: "let open transactions finish",
+		replicasConfig: "transaction.state.log.replication.factor",
+		countConfig:    "transaction.state.log.num.partitions", beforeRestart: "let open transactions finish",
 		ACL: func(name string) string { return fmt.Sprintf("DESCRIBE on the transactional id %q", name) },
 	}
 	ShareKind = CoordinatorKind{
 		Name: "share", What: "share key", The: "the share key", first: "the first share consumer",
 		Topic: "__share_group_state", key: 2, absent: problem.StateTopicAbsent,
-		countConfig: "share.coordinator.state.topic.num.partitions", beforeRestart: "save the offsets of the share groups",
+		replicasConfig: "share.coordinator.state.topic.replication.factor",
+		countConfig:    "share.coordinator.state.topic.num.partitions", beforeRestart: "save the offsets of the share groups",
 		ACL: func(string) string { return "CLUSTER_ACTION on the cluster" },
 	}
 )
@@ -232,6 +237,37 @@ func (cluster *Cluster) AwaitCoordinators(ctx context.Context, topic *StateTopic
 			return topic, named
 		}
 	}
+}
+
+// ConcealedCoordinators finds group coordinators without FindCoordinator: the broker that lists a group,
+// or else the broker that describes it. The result has an entry for every group, or is nil if no
+// coordinator was found.
+func (cluster *Cluster) ConcealedCoordinators(ctx context.Context, brokers []kmsg.MetadataResponseBroker, listing Listing, groups []string) map[string]CoordinatorOrProblem {
+	found := make(map[string]CoordinatorOrProblem, len(groups))
+	var unlisted []string
+	for _, group := range groups {
+		if listed, ok := listing.Groups[group]; ok {
+			found[group] = CoordinatorOrProblem{Node: wire.Known(listed.Coordinator)}
+		} else {
+			unlisted = append(unlisted, group)
+		}
+	}
+	ctx, cancel := Step(ctx, 0.5)
+	defer cancel()
+	at, failed := cluster.CoordinatorsByDescribing(ctx, brokers, unlisted)
+	if len(found)+len(at) == 0 {
+		return nil
+	}
+	for _, group := range unlisted {
+		if node, ok := at[group]; ok {
+			found[group] = CoordinatorOrProblem{Node: wire.Known(node)}
+			continue
+		}
+		err := cmp.Or[error](failed[group], kerr.CoordinatorNotAvailable)
+		p := problem.From(err, group, fmt.Sprintf("find the coordinator of %q", group), GroupKind.ACL(group))
+		found[group] = CoordinatorOrProblem{Problem: &p}
+	}
+	return found
 }
 
 // CoordinatorsByDescribing finds group coordinators without FindCoordinator, which could create

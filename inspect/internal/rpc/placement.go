@@ -319,9 +319,10 @@ func (cluster *Cluster) Disagreements(ctx context.Context, t *StateTopic, names 
 	return disputed
 }
 
-// brokerConfig has the settings of a broker that help to infer its modulus.
+// brokerConfig has the settings of a broker that concern a state topic.
 type brokerConfig struct {
 	count     int32 // configured partition count of the topic, 0 if unknown
+	replicas  int   // configured replication factor of the topic, 0 if unknown
 	zooKeeper bool
 }
 
@@ -330,7 +331,7 @@ func (cluster *Cluster) brokerConfig(ctx context.Context, node int32, kind Coord
 	const zooKeeperConnect = "zookeeper.connect"
 	resource := kmsg.NewDescribeConfigsRequestResource()
 	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(node))
-	resource.ConfigNames = []string{kind.countConfig, zooKeeperConnect}
+	resource.ConfigNames = []string{kind.countConfig, kind.replicasConfig, zooKeeperConnect}
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	req.Resources = append(req.Resources, resource)
 	resp, err := One[*kmsg.DescribeConfigsResponse](ctx, cluster, node, req)
@@ -342,5 +343,6 @@ func (cluster *Cluster) brokerConfig(ctx context.Context, node int32, kind Coord
 	if err != nil {
 		return brokerConfig{}
 	}
-	return brokerConfig{count: int32(count), zooKeeper: values[zooKeeperConnect] != ""}
+	replicas, _ := strconv.Atoi(values[kind.replicasConfig])
+	return brokerConfig{count: int32(count), replicas: replicas, zooKeeper: values[zooKeeperConnect] != ""}
 }

@@ -95,16 +95,39 @@ func (cluster *Cluster) DetectConcealed(ctx context.Context, t *StateTopic, list
 }
 
 // ListAndDetectConcealed lists groups to decide whether an absent __consumer_offsets is only
-// concealed.
-func (cluster *Cluster) ListAndDetectConcealed(ctx context.Context, topic *StateTopic, brokers []kmsg.MetadataResponseBroker) {
-	if topic.Absent && topic.Kind.Topic == OffsetsTopicName {
-		ctx, cancel := Step(ctx, 0.5)
-		defer cancel()
-		listing, stop := Step(ctx, 0.8)
-		groups := cluster.Groups(listing, brokers, nil)
-		stop()
-		cluster.DetectConcealed(ctx, topic, groups)
+// concealed. It returns the listing, which is empty unless the topic was reported as absent.
+func (cluster *Cluster) ListAndDetectConcealed(ctx context.Context, topic *StateTopic, brokers []kmsg.MetadataResponseBroker) Listing {
+	if !topic.Absent || topic.Kind.Topic != OffsetsTopicName {
+		return Listing{}
 	}
+	ctx, cancel := Step(ctx, 0.5)
+	defer cancel()
+	listing, stop := Step(ctx, 0.8)
+	groups := cluster.Groups(listing, brokers, nil)
+	stop()
+	cluster.DetectConcealed(ctx, topic, groups)
+	return groups
+}
+
+// RequiredBrokers returns the replication factor with which the brokers would create an absent topic,
+// or 0 if it is unknown. It needs DESCRIBE_CONFIGS on the cluster.
+func (cluster *Cluster) RequiredBrokers(ctx context.Context, t *StateTopic) int {
+	if !t.Absent || len(t.Brokers) == 0 {
+		return 0
+	}
+	ctx, cancel := Optional(ctx)
+	defer cancel()
+	return cluster.brokerConfig(ctx, t.Brokers[0], t.Kind).replicas
+}
+
+// WhyNotCreated explains why the brokers do not create the topic. required is from RequiredBrokers.
+func (t *StateTopic) WhyNotCreated(required int) string {
+	if required > len(t.Brokers) {
+		return fmt.Sprintf("the topic %s cannot be created: %s is %d, but the number of live brokers is %d; start more brokers, or lower that setting and restart the brokers",
+			t.Kind.Topic, t.Kind.replicasConfig, required, len(t.Brokers))
+	}
+	return fmt.Sprintf("the brokers have not created the topic %s yet; if this persists, check that a controller is active, and that %s is at most %d, the number of live brokers",
+		t.Kind.Topic, t.Kind.replicasConfig, len(t.Brokers))
 }
 
 // OffsetsTopic returns __consumer_offsets, without creating it, and the cluster's ID.
