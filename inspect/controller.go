@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
+	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -29,8 +31,8 @@ type Controller struct {
 	Node *int32 `json:"node"`
 	// Epoch is the controller epoch, which increases with each election. Nil if unknown.
 	Epoch *int32 `json:"epoch"`
-	// Source is where Node was read from: the "DescribeQuorum" API or the "/controller" znode. Nil
-	// if neither was available.
+	// Source is where Node was read from: the "DescribeQuorum" or "Metadata" API, or the
+	// "/controller" znode. Nil if none was available.
 	Source *string `json:"source"`
 	// Dynamic reports whether voters can be added and removed at runtime (KIP-853, kraft.version 1)
 	// rather than being configured statically on every node. Nil if unknown, and in ZooKeeper mode.
@@ -147,9 +149,13 @@ type Migration struct {
 // (socket.connection.setup.timeout.ms), and can take up to 30. If the context's deadline passes
 // first, Node is nil and the answer reports [CodeTimeout].
 //
-// If the brokers do not support DescribeQuorum (ZooKeeper mode, Kafka before 3.0, and some other
-// servers), the answer has only the cluster ID and [CodeUnsupported]. Controller requires DESCRIBE
-// on the cluster. Without it, the answer has only the cluster ID and [CodeNotAuthorized].
+// Redpanda and Kafka in ZooKeeper mode have no DescribeQuorum, but name their real controller in
+// Metadata. The answer then has only Node, and the Source "Metadata". That ID is used only if no
+// broker shows a sign of KRaft, and all responding brokers repeatedly name the same node. Otherwise
+// the answer has only the cluster ID and [CodeUnsupported].
+//
+// DescribeQuorum requires DESCRIBE on the cluster. Without it, the answer has only the cluster ID and
+// [CodeNotAuthorized].
 func (in *Inspector) Controller(ctx context.Context) (Answer[Controller], error) {
 	answer := newAnswer[Controller]()
 	brokers, err := in.cluster.Metadata(ctx, []string{})
@@ -160,7 +166,12 @@ func (in *Inspector) Controller(ctx context.Context) (Answer[Controller], error)
 
 	quorum, err := in.cluster.DescribeQuorum(ctx, brokers.Brokers)
 	if err != nil {
-		answer.missing(in.quorumProblem(ctx, err))
+		p := in.quorumProblem(ctx, err)
+		if p.Code == CodeUnsupported {
+			in.addMetadataController(ctx, brokers, p, &answer)
+		} else {
+			answer.missing(p)
+		}
 		return answer, nil
 	}
 	answer.Data = controllerFrom(quorum)
@@ -172,6 +183,20 @@ func (in *Inspector) Controller(ctx context.Context) (Answer[Controller], error)
 		})
 	}
 	return answer, nil
+}
+
+// addMetadataController completes the answer for brokers without DescribeQuorum.
+func (in *Inspector) addMetadataController(ctx context.Context, metadata *kmsg.MetadataResponse, unsupported Problem, answer *Answer[Controller]) {
+	node, err := in.cluster.MetadataController(ctx, metadata)
+	switch {
+	case err == nil:
+		answer.Data = Controller{Node: &node, Source: new("Metadata")}
+	case errors.Is(err, rpc.ErrRandomController), errors.Is(err, rpc.ErrUnclearController):
+		unsupported.Message = fmt.Sprintf("cannot determine the controller: the brokers do not support DescribeQuorum, and %v; if the cluster uses ZooKeeper, read the /controller znode with --zookeeper or package inspect/zk", err)
+		answer.missing(unsupported)
+	default:
+		answer.missing(problem.From(err, problem.Cluster, "determine the controller with Metadata", "DESCRIBE on the cluster"))
+	}
 }
 
 func controllerFrom(quorum *rpc.QuorumPartition) Controller {

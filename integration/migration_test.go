@@ -59,13 +59,21 @@ func (m migrating) zooKeeper(t *testing.T, stage string, wanted func(inspect.Con
 }
 
 // checkBrokers checks what the brokers report about the controller, and that the other views work.
-func (m migrating) checkBrokers(t *testing.T, stage string, kraft bool) {
+// source is the expected source of the controller, or empty if it cannot be known.
+func (m migrating) checkBrokers(t *testing.T, stage, source string) {
 	t.Helper()
-	if !kraft {
+	switch source {
+	case "":
 		if a := m.run(t, 1, nil, "cluster", "controller"); a.Errors[0].Code != inspect.CodeUnsupported {
 			t.Errorf("%s: got %v, want the error unsupported", stage, a.Errors)
 		}
-	} else {
+	case "Metadata":
+		var c inspect.Controller
+		m.run(t, 0, &c, "cluster", "controller")
+		if c.Node == nil || *c.Source != source {
+			t.Errorf("%s: got %+v, want a controller from Metadata", stage, c)
+		}
+	default:
 		harness.Eventually(t, stage+", the brokers report the controller", func() (bool, string) {
 			var c inspect.Controller
 			_, err := m.tryJSON(t, 0, &c, "cluster", "controller")
@@ -111,7 +119,7 @@ func TestAClusterMigratesFromZooKeeperToKRaft(t *testing.T) {
 	if *before.Mode != inspect.ModeZooKeeper || before.ZooKeeper.Migration != nil {
 		t.Fatalf("got %+v, want ZooKeeper mode without a migration", before)
 	}
-	m.checkBrokers(t, "before", false)
+	m.checkBrokers(t, "before", "Metadata")
 
 	answer, err := inspect.New(harness.NewClient(t, c)).Brokers(t.Context())
 	if err != nil {
@@ -135,25 +143,25 @@ func TestAClusterMigratesFromZooKeeperToKRaft(t *testing.T) {
 	if *waits.Mode != inspect.ModeZooKeeper || *waits.Node == m.kraft {
 		t.Errorf("got %+v, want a ZooKeeper controller", waits)
 	}
-	m.checkBrokers(t, "one of two brokers is ready", false)
+	m.checkBrokers(t, "one of two brokers is ready", "")
 
 	restart(2, false)
 	held := m.zooKeeper(t, "the KRaft controller is active, and both brokers use ZooKeeper", stage(inspect.MigrationWritesBoth))
 	if *held.Mode != inspect.ModeKRaft || *held.Node != m.kraft || held.ZooKeeper.KRaftEpoch == nil || *held.ZooKeeper.Migration.Controller != m.kraft || !slices.Equal(held.ZooKeeper.Brokers, []int32{1, 2}) || *held.Epoch <= *waits.Epoch {
 		t.Errorf("got %+v, want the KRaft controller with a higher epoch, and brokers 1 and 2 in ZooKeeper", held)
 	}
-	m.checkBrokers(t, "both brokers run with ZooKeeper", false)
+	m.checkBrokers(t, "both brokers run with ZooKeeper", "")
 
 	restart(1, true)
 	hybrid := m.zooKeeper(t, "hybrid: one broker in each mode", func(c inspect.Controller) bool {
 		return slices.Equal(c.ZooKeeper.Brokers, []int32{2}) && stage(inspect.MigrationWritesBoth)(c)
 	})
-	m.checkBrokers(t, "hybrid", true)
+	m.checkBrokers(t, "hybrid", "DescribeQuorum")
 	restart(2, true)
 	dual := m.zooKeeper(t, "no broker uses ZooKeeper, which still gets writes", func(c inspect.Controller) bool {
 		return len(c.ZooKeeper.Brokers) == 0 && stage(inspect.MigrationWritesBoth)(c) && *c.ZooKeeper.Migration.MetadataOffset > *hybrid.ZooKeeper.Migration.MetadataOffset
 	})
-	m.checkBrokers(t, "no broker uses ZooKeeper", true)
+	m.checkBrokers(t, "no broker uses ZooKeeper", "DescribeQuorum")
 	// Brokers that are not controllers are observers.
 	harness.Eventually(t, "both brokers keep up with the controller", func() (bool, string) {
 		var q inspect.Controller
@@ -181,7 +189,7 @@ func TestAClusterMigratesFromZooKeeperToKRaft(t *testing.T) {
 		}
 		return q.HighWatermark != nil && *q.HighWatermark > *over.ZooKeeper.Migration.MetadataOffset+10, string(a.Data)
 	})
-	m.checkBrokers(t, "finalized", true)
+	m.checkBrokers(t, "finalized", "DescribeQuorum")
 	silent := m.zooKeeper(t, "finalized for a while", func(inspect.Controller) bool { return true })
 	if *silent.ZooKeeper.Migration.MetadataOffset != *over.ZooKeeper.Migration.MetadataOffset || !silent.ZooKeeper.Migration.Written.Equal(*over.ZooKeeper.Migration.Written) || silent.ZooKeeper.Migration.Written.Before(*dual.ZooKeeper.Migration.Written) {
 		t.Errorf("got %+v and then %+v, want no write after finalization", *over.ZooKeeper.Migration, *silent.ZooKeeper.Migration)

@@ -62,8 +62,8 @@ func viewsWithZooKeeper(t *testing.T, c *cluster.Cluster) {
 	topic := newPlacedTopic(t, c, [][]int32{{1, 2, 3}, {2, 3, 1}})
 	in := inspect.New(harness.NewClient(t, c))
 	controller, err := in.Controller(t.Context())
-	if err != nil || controller.Data.Node != nil || controller.Data.Mode != nil || len(controller.Errors) != 1 || controller.Errors[0].Code != inspect.CodeUnsupported {
-		t.Errorf("got %v, %+v; want no controller and the error unsupported", err, controller)
+	if err != nil || controller.Data.Node == nil || *controller.Data.Source != "Metadata" || controller.Err() != nil {
+		t.Errorf("got %v, %+v; want a controller from Metadata", err, controller)
 	}
 	var partitions inspect.Answer[[]inspect.Partition]
 	harness.Eventually(t, "the brokers know the topic", func() (bool, string) {

@@ -30,7 +30,10 @@ controller's clock.
 The data comes from DescribeQuorum. Other tools may show a different controller, because they
 use the id in the Metadata response. Under KRaft, that id is a random broker.
 
-Brokers in ZooKeeper mode (before Kafka 4.0) do not expose the controller, so use --zookeeper
+Redpanda and brokers in ZooKeeper mode (before Kafka 4.0) have no DescribeQuorum, but their
+Metadata names the real controller. It is shown if all brokers agree, with the SOURCE Metadata.
+
+For the controller's epoch and election time in ZooKeeper mode, use --zookeeper
 to read the znode /controller. During a migration to KRaft, HELD-BY shows whether the
 controller is a ZooKeeper-mode broker or a KRaft node. Add --watch to print each election until
 interrupted; -o jsonl prints one JSON object per election.
@@ -54,7 +57,7 @@ Needs DESCRIBE on the cluster. With --zookeeper, no ACL is needed.`,
 			Inspect: func(ctx context.Context, in *inspect.Inspector) (inspect.Answer[inspect.Controller], error) {
 				return in.Controller(ctx)
 			},
-			HasData: func(c inspect.Controller) bool { return c.Mode != nil },
+			HasData: func(c inspect.Controller) bool { return c.Source != nil || c.Mode != nil },
 			Table:   controllerTables,
 		}
 		switch {
@@ -94,6 +97,9 @@ func controllerTables(t *output.Table, c inspect.Controller) {
 	if c.ZooKeeper != nil {
 		zooKeeperTables(t, c)
 		return
+	}
+	if c.Mode == nil {
+		t.OmitIfAll(output.Unknown, "EPOCH", "MODE", "VOTERS", "HIGH-WATERMARK")
 	}
 	t.Row("CONTROLLER", "EPOCH", "MODE", "VOTERS", "HIGH-WATERMARK", "SOURCE")
 	t.Row(output.Number(c.Node), output.Number(c.Epoch), output.OptionalName(c.Mode), voterKind(c.Dynamic), output.Number(c.HighWatermark), output.OptionalName(c.Source))
