@@ -71,10 +71,16 @@ func (in *Inspector) Groups(ctx context.Context, groups ...string) (Answer[[]Gro
 //
 // No Kafka API returns the leader and generation of a classic group. With [GroupDetails.Log],
 // DescribeGroups reads them from the group's latest record in __consumer_offsets. It searches
-// backwards from the end of the partition, within the limits of [LogBudget]. Brokers write that
-// record when a rebalance completes, so during a rebalance the answer has the previous generation
-// and the warning [CodeRebalancing]. If the topic cannot be read, both fields are nil, and a
-// warning gives the reason.
+// backwards from the end of the partition. Brokers write that record when a rebalance completes, so
+// during a rebalance the answer has the previous generation and the warning [CodeRebalancing]. If
+// the record cannot be read, a warning says which fields are unknown, and why.
+//
+// The search stops at the limits of [LogBudget]. If that option is not set and ctx has a deadline,
+// the search for the leader of a stable group continues, in constant memory, for up to 90% of the
+// remaining time.
+//
+// A leader with member.HooksConfig.Announce names itself in the assignments. It is then known
+// without [GroupDetails.Log] and its ACLs, and the search for the generation stops at the limits.
 //
 // For the other group types, __consumer_offsets adds [Group.Since] and the partitions that members
 // still have to revoke. It also supplies the group epoch if the coordinator does not describe the
@@ -152,7 +158,7 @@ func (in *Inspector) DescribeGroups(ctx context.Context, details GroupDetails, g
 		answer.warn(in.cluster.InferPlacement(ctx, topic, groups...)...)
 	}
 	relateTransactGroups(described.groups, listing, named)
-	in.addDetails(ctx, details, named, described.groups, topic, &answer)
+	in.addDetails(ctx, details, named, described, topic, &answer)
 	answer.Data = []Group{}
 	for _, name := range groups {
 		if group := described.groups[name]; group != nil {
@@ -165,7 +171,8 @@ func (in *Inspector) DescribeGroups(ctx context.Context, details GroupDetails, g
 
 // addDetails reads the log and the lag concurrently, which is safe because they set different
 // fields.
-func (in *Inspector) addDetails(ctx context.Context, details GroupDetails, named bool, groups map[string]*Group, topic *rpc.OffsetsTopic, answer *Answer[[]Group]) {
+func (in *Inspector) addDetails(ctx context.Context, details GroupDetails, named bool, described *descriptions, topic *rpc.OffsetsTopic, answer *Answer[[]Group]) {
+	groups := described.groups
 	var lagErrors, lagWarnings []Problem
 	var lag sync.WaitGroup
 	if details.Lag && len(groups) > 0 {
@@ -173,7 +180,7 @@ func (in *Inspector) addDetails(ctx context.Context, details GroupDetails, named
 	}
 	revoking := map[string]map[string][]TopicPartitions{}
 	if details.Log {
-		revoking = in.addLeaders(ctx, groups, topic, answer)
+		revoking = in.addLeaders(ctx, described, topic, answer)
 	}
 	lag.Wait()
 	answer.missing(lagErrors...)
@@ -208,6 +215,7 @@ func listedRow(name string, l rpc.ListedGroup) *Group {
 // descriptions collects described groups by name, and the problems.
 type descriptions struct {
 	groups   map[string]*Group
+	joined   map[string]joinedWith
 	errors   []Problem
 	warnings []Problem
 }
@@ -226,13 +234,15 @@ func (d *descriptions) failed(group string, err error) {
 }
 
 func (d *descriptions) found(answer described) {
+	answer.group.Leader = announcedLeader(answer)
 	d.groups[answer.name] = answer.group
+	d.joined[answer.name] = joinedWithOf(answer)
 	d.warnings = append(d.warnings, answer.warnings...)
 }
 
 // describe describes each listed group by its type, and tries every type for unlisted groups.
 func (in *Inspector) describe(ctx context.Context, groups []string, brokers []kmsg.MetadataResponseBroker, listing rpc.Listing, topic *rpc.OffsetsTopic) *descriptions {
-	d := &descriptions{groups: map[string]*Group{}}
+	d := &descriptions{groups: map[string]*Group{}, joined: map[string]joinedWith{}}
 	byType := map[string][]string{}
 	var unlisted, undescribed []string
 	for _, group := range groups {

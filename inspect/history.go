@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
@@ -166,37 +165,24 @@ func (in *Inspector) noRecordProblem(ctx context.Context, group string, partitio
 // readHistory reads from the partition's leader, and retries once after a leader change. The
 // history is nil if nothing could be read.
 func (in *Inspector) readHistory(ctx context.Context, topic *rpc.OffsetsTopic, group string, partition int32, within LogRange) (*OffsetsHistory, map[[16]byte]bool, error) {
-	inflater, err := in.inflater()
-	if err != nil {
+	ctx, cancel := rpc.Share(ctx, logShare)
+	defer cancel()
+	var collector *historyCollector
+	err := in.withLogReader(ctx, topic, partition, func(reader *rpc.LogReader) error {
+		ctx, cancel := context.WithTimeoutCause(ctx, in.log.Wait, errLogWait)
+		defer cancel()
+		collector = newHistoryCollector(group, partition, within)
+		err := collector.collect(ctx, reader)
+		outOfTime := err != nil && errors.Is(context.Cause(ctx), errLogWait)
+		if outOfTime && collector.result.Records > 0 {
+			return rpc.ErrBudget
+		}
+		return markLogWait(ctx, err)
+	})
+	if collector == nil {
 		return nil, nil, err
 	}
-	ctx, cancel := rpc.Step(ctx, 0.9) // leave time to resolve topic names
-	defer cancel()
-	for attempt := 0; ; attempt++ {
-		leader := topic.LeaderOf(partition)
-		if leader == nil {
-			return nil, nil, kerr.LeaderNotAvailable
-		}
-		collector := newHistoryCollector(group, partition, within)
-		reader := rpc.LogReader{
-			Cluster: in.cluster, Node: *leader, TopicID: topic.ID, Partition: partition,
-			Budget: in.log, Inflater: inflater,
-		}
-		stepCtx, stop := context.WithTimeout(ctx, in.log.Wait)
-		err := collector.collect(stepCtx, &reader)
-		if err != nil && errors.Is(stepCtx.Err(), context.DeadlineExceeded) && ctx.Err() == nil && collector.result.Records > 0 {
-			err = rpc.ErrBudget // a timeout after some progress is the budget's time limit
-		}
-		stop()
-		if !errors.Is(err, kerr.NotLeaderForPartition) || attempt > 0 {
-			return collector.history(), collector.ids, err
-		}
-		now, _, metadataErr := in.cluster.OffsetsTopic(ctx)
-		if metadataErr != nil {
-			return collector.history(), collector.ids, err
-		}
-		topic = now
-	}
+	return collector.history(), collector.ids, err
 }
 
 func (in *Inspector) historyProblem(err error, partition int32, history *OffsetsHistory) Problem {
@@ -210,7 +196,7 @@ func (in *Inspector) historyProblem(err error, partition int32, history *Offsets
 	if errors.Is(err, rpc.ErrBudget) {
 		return Problem{
 			Code: CodeLogTruncated, Target: fmt.Sprintf("%s-%d", rpc.OffsetsTopicName, partition), Cause: err,
-			Message: fmt.Sprintf("the history is truncated at offset %d of %s-%d: the read limit was reached after %d records; raise the limit, or request a shorter period or fewer kinds",
+			Message: fmt.Sprintf("the history is truncated at offset %d of %s-%d: the read limit was reached after %d records; request a shorter period, or read more with 'groupctl offsets dump --records' (in Go, LogBudget)",
 				history.From, rpc.OffsetsTopicName, partition, history.Records),
 		}
 	}

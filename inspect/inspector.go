@@ -20,6 +20,9 @@ type Inspector struct {
 	internalTopics       bool
 	checkLiveness        bool
 	log                  rpc.LogBudget
+	// fixedLogBudget means that log applies even if the context's deadline allows a longer search.
+	fixedLogBudget bool
+	logProgress    func(records int64)
 	// inflater is created on first use, and shared by all calls that read logs.
 	inflater func() (kgo.Decompressor, error)
 	// oldest caches record timestamps across calls.
@@ -88,11 +91,16 @@ func Rate(rate float64) Option {
 // received and the decompressed size. A value that is not positive keeps the default: 500,000
 // records, 64 MiB, 3 seconds.
 //
+// Without this option, the search for a stable group's leader continues past the default limits
+// until shortly before the context's deadline, if it has one. Callers that poll can pass
+// LogBudget(0, 0, 0) to prevent that. [Inspector.OffsetsLog] always stops at the limits.
+//
 // If a group's last rebalance is not found within the limits, its leader and generation are nil,
 // with the warning [CodeRecordNotFound]. A record batch that decompresses to more than 16 MiB
 // cannot be read, and causes the warning [CodeRecordUnreadable].
 func LogBudget(records, bytes int64, wait time.Duration) Option {
 	return func(in *Inspector) {
+		in.fixedLogBudget = true
 		if records > 0 {
 			in.log.Records = records
 		}
@@ -103,4 +111,13 @@ func LogBudget(records, bytes int64, wait time.Duration) Option {
 			in.log.Wait = wait
 		}
 	}
+}
+
+// LogProgress makes [Inspector.DescribeGroups] call report while the search for group leaders
+// continues past the default [LogBudget], with the number of additional records read so far.
+//
+// report runs on other goroutines every few thousand records, and must not block. The calls of one
+// DescribeGroups do not overlap, and end before it returns.
+func LogProgress(report func(records int64)) Option {
+	return func(in *Inspector) { in.logProgress = report }
 }

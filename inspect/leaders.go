@@ -2,36 +2,51 @@ package inspect
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/inspect/internal/exchange"
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/offsetslog"
 	"github.com/groupkit/groupkit/inspect/problem"
 )
 
-// logReaders bounds how many partitions of __consumer_offsets are read concurrently.
-const logReaders = 4
+const (
+	// logReaders bounds how many partitions of __consumer_offsets are read concurrently.
+	logReaders = 4
+	// logShare is the share of the remaining time for reading the log. The rest is for resolving topic
+	// names, and for returning before the deadline.
+	logShare = 0.9
+)
+
+// errLogWait means that the time limit of the log budget expired before the caller's deadline.
+var errLogWait = errors.New("the time limit for reading the log was reached")
 
 // readRecords is the result of reading one partition.
 type readRecords struct {
-	groups []string
-	found  foundRecords
-	err    error
+	partition int32
+	groups    map[string]*Group
+	found     foundRecords
+	err       error
+	// searchErrs replaces err for the groups whose search continued past the budget.
+	searchErrs map[string]error
 }
 
 // addLeaders sets the fields that only the log provides, or adds a warning: the leader and
 // generation of classic groups, and Since for all types. It returns the pending revocations of
 // consumer groups, by group and member.
-func (in *Inspector) addLeaders(ctx context.Context, groups map[string]*Group, topic *rpc.OffsetsTopic, answer *Answer[[]Group]) map[string]map[string][]TopicPartitions {
+func (in *Inspector) addLeaders(ctx context.Context, described *descriptions, topic *rpc.OffsetsTopic, answer *Answer[[]Group]) map[string]map[string][]TopicPartitions {
+	groups := described.groups
 	byPartition := map[int32][]string{}
 	for _, name := range wire.SortedKeys(groups) {
 		group := groups[name]
@@ -44,7 +59,7 @@ func (in *Inspector) addLeaders(ctx context.Context, groups map[string]*Group, t
 			if isClassic(group) {
 				unknown = leaderUnknown
 			}
-			answer.warn(unknown(*topic.Problem, name))
+			answer.warn(unknown(*topic.Problem, group))
 			continue
 		}
 		byPartition[*partition] = append(byPartition[*partition], name)
@@ -59,34 +74,27 @@ func (in *Inspector) addLeaders(ctx context.Context, groups map[string]*Group, t
 		topic = now
 	}
 	results := make([]readRecords, len(partitions))
-	inflater, err := in.inflater()
-	if err != nil {
-		for i, partition := range partitions {
-			results[i] = readRecords{groups: byPartition[partition], err: err}
+	for i, partition := range partitions {
+		results[i] = readRecords{partition: partition, groups: map[string]*Group{}}
+		for _, name := range byPartition[partition] {
+			results[i].groups[name] = groups[name]
 		}
-	} else {
-		slots := make(chan struct{}, logReaders)
-		var readers sync.WaitGroup
-		for i, partition := range partitions {
-			slots <- struct{}{}
-			readers.Go(func() {
-				defer func() { <-slots }()
-				wanted := make(map[string]*Group, len(byPartition[partition]))
-				for _, name := range byPartition[partition] {
-					wanted[name] = groups[name]
-				}
-				results[i] = in.readRecords(ctx, topic, partition, wanted, inflater)
-				results[i].groups = byPartition[partition]
-			})
-		}
-		readers.Wait()
+	}
+	reading, cancel := rpc.Share(ctx, logShare)
+	defer cancel()
+	eachLog(results, func(result *readRecords) { in.readWithinBudget(reading, topic, result) })
+	// Long searches come last, so that they do not use up the time of groups with recent records.
+	_, hasDeadline := ctx.Deadline()
+	if hasDeadline && !in.fixedLogBudget {
+		progress := &searchProgress{report: in.logProgress}
+		eachLog(results, func(result *readRecords) { in.searchOldLeaders(reading, topic, result, described.joined, progress) })
 	}
 
 	ids := map[[16]byte]bool{}
 	revoking := map[string]map[string][]TopicPartitions{}
-	for i, result := range results {
-		for _, name := range result.groups {
-			answer.warn(in.applyFound(groups[name], result, partitions[i])...)
+	for _, result := range results {
+		for _, name := range wire.SortedKeys(result.groups) {
+			answer.warn(in.applyFound(groups[name], result)...)
 			if of := result.found.revoking[name]; of != nil {
 				revoking[name] = of
 			}
@@ -104,10 +112,44 @@ func (in *Inspector) addLeaders(ctx context.Context, groups map[string]*Group, t
 	return revoking
 }
 
+// eachLog calls read for every partition, logReaders at a time.
+func eachLog(results []readRecords, read func(*readRecords)) {
+	slots := make(chan struct{}, logReaders)
+	var readers sync.WaitGroup
+	for i := range results {
+		slots <- struct{}{}
+		readers.Go(func() {
+			defer func() { <-slots }()
+			read(&results[i])
+		})
+	}
+	readers.Wait()
+}
+
+// announcedLeader returns the leader that the assignments name, or nil unless they agree on a current
+// member. A static leader that restarts gets a new member ID, but the assignments keep the old ID.
+func announcedLeader(d described) *string {
+	var leader *string
+	for _, member := range d.metadata {
+		switch {
+		case member.AnnouncedLeader == nil:
+		case leader == nil:
+			leader = member.AnnouncedLeader
+		case *leader != *member.AnnouncedLeader:
+			return nil
+		}
+	}
+	if leader == nil || !isMember(d.group, *leader) {
+		return nil
+	}
+	return leader
+}
+
 func isClassic(group *Group) bool { return group.Type != nil && *group.Type == wire.TypeClassic }
 
 // applyFound copies the log's data for one group into it, and returns any warnings.
-func (in *Inspector) applyFound(group *Group, result readRecords, partition int32) []Problem {
+func (in *Inspector) applyFound(group *Group, result readRecords) []Problem {
+	partition := result.partition
 	found, ok := result.found.records[group.Group]
 	if !isClassic(group) {
 		valid := ok && found.err == nil && !found.record.Tombstone
@@ -118,46 +160,71 @@ func (in *Inspector) applyFound(group *Group, result readRecords, partition int3
 			group.Since = wire.TimeOf(found.record.Since)
 		}
 		if !ok && result.err != nil && !errors.Is(result.err, rpc.ErrLogStart) {
-			return []Problem{sinceUnknown(in.logProblem(result.err, partition), group.Group)}
+			return []Problem{sinceUnknown(in.logProblem(result.err, partition), group)}
 		}
 		return nil
 	}
 	switch {
 	case !ok:
-		return []Problem{leaderUnknown(in.logProblem(result.err, partition), group.Group)}
+		err := cmp.Or(result.searchErrs[group.Group], result.err)
+		return []Problem{leaderUnknown(in.logProblem(err, partition), group)}
 	case found.err != nil:
 		return []Problem{leaderUnknown(Problem{
 			Code: CodeRecordUnreadable, Cause: found.err,
 			Message: fmt.Sprintf("its record in %s-%d cannot be decoded: %v", rpc.OffsetsTopicName, partition, found.err),
-		}, group.Group)}
+		}, group)}
 	}
 	return applyRecord(group, found.record)
 }
 
-func (in *Inspector) readRecords(ctx context.Context, topic *rpc.OffsetsTopic, partition int32, groups map[string]*Group, inflater kgo.Decompressor) readRecords {
-	ctx, cancel := context.WithTimeout(ctx, in.log.Wait)
+// readWithinBudget fills result from the end of its partition.
+func (in *Inspector) readWithinBudget(ctx context.Context, topic *rpc.OffsetsTopic, result *readRecords) {
+	ctx, cancel := context.WithTimeoutCause(ctx, in.log.Wait, errLogWait)
 	defer cancel()
-	var result readRecords
-	leader := topic.LeaderOf(partition)
+	err := in.withLogReader(ctx, topic, result.partition, func(reader *rpc.LogReader) (err error) {
+		result.found, err = newest(ctx, reader, result.groups)
+		return err
+	})
+	result.err = markLogWait(ctx, err)
+}
+
+// markLogWait adds errLogWait to a timeout that the budget caused.
+func markLogWait(ctx context.Context, err error) error {
+	if isSlowRead(err) && errors.Is(context.Cause(ctx), errLogWait) {
+		return fmt.Errorf("%w: %w", errLogWait, err)
+	}
+	return err
+}
+
+// isSlowRead reports whether err is a timeout with no sign that the broker is unreachable.
+func isSlowRead(err error) bool {
+	_, unreachable := errors.AsType[exchange.Late](err)
+	return errors.Is(err, context.DeadlineExceeded) && !unreachable
+}
+
+// withLogReader calls read with a reader for the partition's leader, and once more after a leader change.
+func (in *Inspector) withLogReader(ctx context.Context, topic *rpc.OffsetsTopic, partition int32, read func(*rpc.LogReader) error) error {
+	inflater, err := in.inflater()
+	if err != nil {
+		return err
+	}
 	for attempt := 0; ; attempt++ {
+		leader := topic.LeaderOf(partition)
 		if leader == nil {
-			result.err = kerr.LeaderNotAvailable
-			return result
+			return kerr.LeaderNotAvailable
 		}
-		reader := rpc.LogReader{
+		err := read(&rpc.LogReader{
 			Cluster: in.cluster, Node: *leader, TopicID: topic.ID, Partition: partition,
 			Budget: in.log, Inflater: inflater,
+		})
+		if attempt > 0 || !errors.Is(err, kerr.NotLeaderForPartition) {
+			return err
 		}
-		result.found, result.err = newest(ctx, &reader, groups)
-		if attempt > 0 || !errors.Is(result.err, kerr.NotLeaderForPartition) {
-			return result
+		now, _, metadataErr := in.cluster.OffsetsTopic(ctx)
+		if metadataErr != nil {
+			return err
 		}
-		// The leader has changed since the topic was read.
-		now, _, err := in.cluster.OffsetsTopic(ctx)
-		if err != nil {
-			return result
-		}
-		topic, leader = now, now.LeaderOf(partition)
+		topic = now
 	}
 }
 
@@ -171,7 +238,14 @@ func applyRecord(group *Group, record offsetslog.Head) []Problem {
 		return []Problem{leaderUnknown(Problem{
 			Code:    CodeRecordNotFound,
 			Message: "its record was deleted and no rebalance has completed since",
-		}, group.Group)}
+		}, group)}
+	}
+	namesMember := record.Leader != nil && isMember(group, *record.Leader)
+	if group.Leader != nil && !namesMember {
+		return []Problem{leaderUnknown(Problem{
+			Code:    CodeRecordStale,
+			Message: "its latest record does not match its members; try again",
+		}, group)}
 	}
 	group.Generation = wire.Known(record.Generation)
 	group.Since = wire.TimeOf(record.Since)
@@ -190,7 +264,7 @@ func applyRecord(group *Group, record offsetslog.Head) []Problem {
 			Code: CodeRebalancing, Target: group.Group,
 			Message: fmt.Sprintf("the group %q is rebalancing and has no recorded leader yet; try again after the rebalance", group.Group),
 		}}
-	case !isMember(group, *record.Leader):
+	case !namesMember:
 		return []Problem{{
 			Code: CodeRecordStale, Target: group.Group,
 			Message: fmt.Sprintf("the leader of the group %q is unknown: the leader in its latest record is no longer a member; try again after the next rebalance", group.Group),
@@ -216,16 +290,20 @@ func isMember(group *Group, id string) bool {
 }
 
 // sinceUnknown returns the warning for a non-classic group whose log could not be read.
-func sinceUnknown(why Problem, group string) Problem {
-	why.Target = group
-	why.Message = fmt.Sprintf("the epoch start time and the pending revocations of the group %q are unknown: %s", group, why.Message)
+func sinceUnknown(why Problem, group *Group) Problem {
+	why.Target = group.Group
+	why.Message = fmt.Sprintf("the epoch start time and the pending revocations of the group %q are unknown: %s", group.Group, why.Message)
 	return why
 }
 
 // leaderUnknown returns the warning for a classic group whose log could not be read.
-func leaderUnknown(why Problem, group string) Problem {
-	why.Target = group
-	why.Message = fmt.Sprintf("the leader and generation of the group %q are unknown: %s", group, why.Message)
+func leaderUnknown(why Problem, group *Group) Problem {
+	why.Target = group.Group
+	if group.Leader != nil {
+		why.Message = fmt.Sprintf("the generation of the group %q is unknown: %s", group.Group, why.Message)
+	} else {
+		why.Message = fmt.Sprintf("the leader and generation of the group %q are unknown: %s", group.Group, why.Message)
+	}
 	return why
 }
 
@@ -241,6 +319,16 @@ func (in *Inspector) logProblem(err error, partition int32) Problem {
 		return Problem{
 			Code: CodeRecordNotFound, Cause: err,
 			Message: fmt.Sprintf("its record is not within the last %d records and %d bytes of %s", in.log.Records, in.log.Bytes, name),
+		}
+	case errors.Is(err, errLogWait):
+		return Problem{
+			Code: CodeTimeout, Cause: err,
+			Message: fmt.Sprintf("reading %s took longer than the limit of %v", name, in.log.Wait),
+		}
+	case errors.Is(err, errSearchUnfinished):
+		return Problem{
+			Code: CodeTimeout, Cause: err,
+			Message: fmt.Sprintf("the search of %s did not reach its last rebalance in time; increase the timeout (--timeout)", name),
 		}
 	case errors.Is(err, kgo.ErrMaxDecompress):
 		return Problem{
@@ -259,6 +347,14 @@ type foundRecord struct {
 	err    error
 }
 
+func decodeRecord(r *kgo.Record, decode func([]byte) (offsetslog.Head, error)) foundRecord {
+	record, err := decode(r.Value)
+	if record.Since < 0 && !record.Tombstone {
+		record.Since = r.Timestamp.UnixMilli()
+	}
+	return foundRecord{record, err}
+}
+
 // foundRecords is the data found in one partition.
 type foundRecords struct {
 	records map[string]foundRecord
@@ -266,6 +362,8 @@ type foundRecords struct {
 	// target epoch have any. Topics are named by ID, and ids collects those.
 	revoking map[string]map[string][]TopicPartitions
 	ids      map[[16]byte]bool
+	// from is the offset from which the log was read to its end.
+	from int64
 }
 
 // newest reads the log backwards until it has each group's latest generation or epoch record. If
@@ -273,6 +371,7 @@ type foundRecords struct {
 func newest(ctx context.Context, l *rpc.LogReader, groups map[string]*Group) (foundRecords, error) {
 	found := foundRecords{
 		records: make(map[string]foundRecord, len(groups)), revoking: map[string]map[string][]TopicPartitions{}, ids: map[[16]byte]bool{},
+		from: math.MaxInt64,
 	}
 	start, end, err := l.Bounds(ctx)
 	if err != nil {
@@ -306,16 +405,12 @@ func newest(ctx context.Context, l *rpc.LogReader, groups map[string]*Group) (fo
 			if key.Kind == LogGeneration {
 				decode = offsetslog.DecodeHead
 			}
-			record, err := decode(r.Value)
-			if record.Since < 0 && !record.Tombstone {
-				record.Since = r.Timestamp.UnixMilli()
-			}
-			inWindow[group.Group] = foundRecord{record, err}
+			inWindow[group.Group] = decodeRecord(r, decode)
 		case key.Kind == LogCurrent && key.GroupType == wire.TypeConsumer && reconciling[group.Group][key.Name]:
 			currentInWindow[groupMember{group.Group, strings.Clone(key.Name)}] = bytes.Clone(r.Value)
 		}
 	}
-	_, err = l.Backwards(ctx, end, start, visit, func() bool {
+	found.from, err = l.Backwards(ctx, end, start, visit, func() bool {
 		for group, record := range inWindow {
 			if _, newer := found.records[group]; !newer {
 				found.records[group] = record

@@ -78,7 +78,10 @@ func (r *reader) warn(code inspect.Code, target, format string, args ...any) {
 //
 // It requires DESCRIBE on the group and its topics.
 func Read(ctx context.Context, in *inspect.Inspector, group string, options Options) (inspect.Answer[*Group], error) {
-	r := &reader{in: in}
+	// Assignors do not need the leader, so its search must not last until the deadline.
+	budgeted := *in
+	inspect.LogBudget(0, 0, 0)(&budgeted)
+	r := &reader{in: &budgeted}
 	seen, g := r.read(ctx, group)
 	if g != nil && options.WeighLag && !r.lag(ctx, g) {
 		g = nil

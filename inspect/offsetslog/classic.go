@@ -42,6 +42,9 @@ type ClassicMember struct {
 	// Candidacy is set if the member takes part in a member.Elect election. Such members have no
 	// partitions.
 	Candidacy *Candidacy
+	// AnnouncedLeader is the member ID of the leader that computed the assignment, if that leader has
+	// member.HooksConfig.Announce.
+	AnnouncedLeader *string
 }
 
 // ReadMember decodes the subscription and the assignment of a member of a classic group. Clients
@@ -129,6 +132,7 @@ func (m *ClassicMember) readAssignment(subscription, raw []byte, exactly bool) e
 		assigned.Add(topic.Topic, topic.Partitions...)
 	}
 	m.Assigned, m.UserData = assigned.Sorted(), len(assignment.UserData) > 0
+	m.AnnouncedLeader = wire.NonEmpty(memberbytes.AnnouncedLeader(assignment.UserData))
 	m.WarmUps = readWarmUps(subscription, assignment.UserData)
 	return nil
 }

@@ -186,7 +186,7 @@ func From(err error, target, doing, acl string) Problem {
 		p.Message = fmt.Sprintf("cannot %s: %s could not be reached before the timeout; check that it is up, and that its advertised address is reachable from here (%v)", doing, who, late.Last)
 	case errors.Is(err, context.DeadlineExceeded):
 		p.Code = Timeout
-		p.Message = fmt.Sprintf("cannot %s: no response before the timeout; increase the timeout, or check that %s is up", doing, who)
+		p.Message = fmt.Sprintf("cannot %s: no response before the timeout; increase the timeout (--timeout), or check that %s is up", doing, who)
 	case errors.Is(err, context.Canceled):
 		p.Code = Canceled
 		p.Message = fmt.Sprintf("cannot %s: canceled", doing)

@@ -70,7 +70,7 @@ func Controller(ctx context.Context, connect string, options ...Option) (inspect
 	if silent && !found.silent {
 		answer.Errors = append(answer.Errors, inspect.Problem{
 			Code: inspect.CodeTimeout, Target: migrationPath,
-			Message: "cannot confirm that the KRaft controller still writes to ZooKeeper: it did not before the timeout; increase the timeout to 5 seconds or more",
+			Message: "cannot confirm that the KRaft controller still writes to ZooKeeper: it did not before the timeout; increase the timeout (--timeout) to 5 seconds or more",
 		})
 	}
 	return answer, nil

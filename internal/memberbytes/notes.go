@@ -96,3 +96,16 @@ func ParseAssignmentNote(data []byte) (n AssignmentNote) {
 	}
 	return n
 }
+
+// AnnouncedLeader returns the member ID that a leader with HooksConfig.Announce put in an assignment's
+// user data, or "".
+func AnnouncedLeader(data []byte) string {
+	var announced struct {
+		Leader string `json:"leader"`
+	}
+	body, ours := bytes.CutPrefix(data, TraitsPrefix[4:])
+	if !ours || len(data) > MaxAnnouncement || json.Unmarshal(body, &announced) != nil {
+		return ""
+	}
+	return announced.Leader
+}

@@ -19,6 +19,15 @@ func Step(ctx context.Context, share float64) (context.Context, context.CancelFu
 	return context.WithTimeout(ctx, limit)
 }
 
+// Share is like Step without the limit of MaxStep, for work whose duration depends on the amount of data.
+func Share(ctx context.Context, share float64) (context.Context, context.CancelFunc) {
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, time.Duration(float64(time.Until(deadline))*share))
+}
+
 // Sleep sleeps, and returns false if ctx is done first.
 func Sleep(ctx context.Context, wait time.Duration) bool {
 	timer := time.NewTimer(wait)

@@ -25,9 +25,11 @@ var DefaultLogBudget = LogBudget{Records: 500_000, Bytes: 64 << 20, Wait: 3 * ti
 
 const (
 	// firstWindow is the number of offsets read first, at the end of the log, where recently
-	// rebalanced groups have their records. Windows then double, up to maxWindow.
+	// rebalanced groups have their records. Windows then double until they hold about maxWindow records.
 	firstWindow = 256
 	maxWindow   = 1 << 16
+	// maxBatchRecords bounds the memory for one decoded batch, whatever the budget.
+	maxBatchRecords = 500_000
 	// fetchBytes bounds one fetch response. Brokers still return a single larger batch.
 	fetchBytes = 1 << 20
 	// InflatedBytes bounds the decompressed size of one batch. Coordinators write batches of
@@ -68,20 +70,28 @@ func (l *LogReader) Backwards(ctx context.Context, end, start int64, visit func(
 	window := int64(firstWindow)
 	for end > start {
 		low := max(start, end-window)
-		if err := l.scan(ctx, low, end, visit); err != nil {
+		records := 0
+		err := l.Scan(ctx, low, end, func(r *kgo.Record) {
+			records++
+			visit(r)
+		})
+		if err != nil {
 			return end, err
 		}
 		end = low
 		if done() {
 			return end, nil
 		}
-		window = min(window*2, maxWindow)
+		// Compaction leaves few records in millions of offsets, and every window costs a fetch.
+		if records <= maxWindow/2 {
+			window += min(window, end-start)
+		}
 	}
 	return end, nil
 }
 
-// scan reads the offsets [low, end) in order.
-func (l *LogReader) scan(ctx context.Context, low, end int64, visit func(*kgo.Record)) error {
+// Scan reads the offsets [low, end) in order.
+func (l *LogReader) Scan(ctx context.Context, low, end int64, visit func(*kgo.Record)) error {
 	for at := low; at < end; {
 		if l.Budget.Records <= 0 || l.Budget.Bytes <= 0 {
 			return ErrBudget
@@ -120,7 +130,7 @@ func (l *LogReader) scan(ctx context.Context, low, end int64, visit func(*kgo.Re
 
 // read visits the batch's records in [at, end), and returns the offset after the batch.
 func (l *LogReader) read(batch []byte, at, end int64, visit func(*kgo.Record)) (int64, error) {
-	if l.Budget.Bytes <= 0 || int64(offsetslog.RecordsIn(batch)) > l.Budget.Records {
+	if l.Budget.Bytes <= 0 || int64(offsetslog.RecordsIn(batch)) > min(l.Budget.Records, maxBatchRecords) {
 		return at, ErrBudget
 	}
 	records, next, err := RecordsOf(batch, l.Partition, at, l)

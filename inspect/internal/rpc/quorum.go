@@ -199,7 +199,7 @@ func QuorumProblem(err error, unknown bool) problem.Problem {
 	if isTimeout(err) {
 		return problem.Problem{
 			Code: problem.Timeout, Target: problem.Cluster, Cause: err,
-			Message: "cannot determine the controller: the brokers got no response from a controller before the timeout; either a majority of the voters is not up, or the controller has just died, which brokers can take 10 to 30 seconds to notice; try again, or increase the timeout",
+			Message: "cannot determine the controller: the brokers got no response from a controller before the timeout; either a majority of the voters is not up, or the controller has just died, which brokers can take 10 to 30 seconds to notice; try again, or increase the timeout (--timeout)",
 		}
 	}
 	return problem.From(err, problem.Cluster, "determine the controller with DescribeQuorum", "DESCRIBE on the cluster")

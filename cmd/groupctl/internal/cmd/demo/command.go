@@ -2,8 +2,6 @@ package demo
 
 import (
 	"context"
-	"io"
-	"os"
 	"os/signal"
 	"strings"
 	"syscall"
@@ -103,7 +101,7 @@ func runInTerminal(ctx context.Context, s *session.Session, run Runner, brokers 
 		Dial:     s.Dial,
 		Groupctl: inProcess(run, s.Timeout()),
 		Out:      s.Stdout,
-		Colour:   isTerminal(s.Stdout) && s.Getenv("NO_COLOR") == "" && s.Getenv("TERM") != "dumb",
+		Colour:   output.IsTerminal(s.Stdout) && s.Getenv("NO_COLOR") == "" && s.Getenv("TERM") != "dumb",
 	})
 	if !seen {
 		s.SetExitCode(exit.Failure)
@@ -120,13 +118,4 @@ func inProcess(run Runner, timeout time.Duration) groupctlFunc {
 		run(ctx, args, session.Environment{Stdout: &out, Stderr: &errs, Getenv: func(string) string { return "" }, Dial: dial})
 		return out.String(), errs.String()
 	}
-}
-
-func isTerminal(w io.Writer) bool {
-	file, ok := w.(*os.File)
-	if !ok {
-		return false
-	}
-	info, err := file.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }

@@ -2,6 +2,7 @@ package offsets
 
 import (
 	"context"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -57,7 +58,7 @@ Needs DESCRIBE and READ on the topic __consumer_offsets.`,
 	flags.StringVar(&since, "since", "", "start of the history: a duration such as 30m, or a time such as 2026-01-31T12:00:00Z")
 	flags.Int64Var(&within.From, "from", 0, "skip entries before this offset")
 	flags.StringSliceVar(&kinds, "kind", nil, "only entries of these kinds, such as generation,member")
-	flags.Int64Var(&records, "records", 0, "maximum number of records to read, including those of other groups (default 500000)")
+	flags.Int64Var(&records, "records", 0, "maximum number of records to read, including those of other groups (default 500000, or 64 MiB)")
 	cmdline.CompleteValues(command, "kind", strings.Split(kindNames(), ", ")...)
 	command.RunE = func(command *cobra.Command, args []string) error {
 		now := time.Now()
@@ -77,8 +78,12 @@ Needs DESCRIBE and READ on the topic __consumer_offsets.`,
 			}
 			within.Kinds = append(within.Kinds, inspect.LogKind(kind))
 		}
+		var maxBytes int64
+		if records > 0 {
+			maxBytes = math.MaxInt64 // --records replaces both default limits
+		}
 		return session.Run(command, s, session.Query[*inspect.OffsetsHistory]{
-			Options: []inspect.Option{inspect.LogBudget(records, 0, s.Timeout())},
+			Options: []inspect.Option{inspect.LogBudget(records, maxBytes, s.Timeout())},
 			Inspect: func(ctx context.Context, in *inspect.Inspector) (inspect.Answer[*inspect.OffsetsHistory], error) {
 				return in.OffsetsLog(ctx, args[0], within)
 			},

@@ -1,0 +1,200 @@
+package inspect
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
+	"github.com/groupkit/groupkit/inspect/internal/wire"
+	"github.com/groupkit/groupkit/inspect/offsetslog"
+)
+
+const (
+	// compactedBytes is how much of the start of a log is searched first. Compaction leaves one record
+	// per key there, so this covers tens of thousands of committed partitions.
+	compactedBytes = 8 << 20
+	// progressRecords is the number of records between two progress reports.
+	progressRecords = 4096
+)
+
+// errSearchUnfinished means that the caller's deadline ended a search that was making progress.
+var errSearchUnfinished = errors.New("the search of the log is unfinished")
+
+// searchOldLeaders continues a search that the budget has ended, for the stable classic groups whose
+// leader is still unknown. Only ctx limits it.
+func (in *Inspector) searchOldLeaders(ctx context.Context, topic *rpc.OffsetsTopic, result *readRecords, joined map[string]joinedWith, progress *searchProgress) {
+	if !errors.Is(result.err, rpc.ErrBudget) && !errors.Is(result.err, errLogWait) {
+		return
+	}
+	search := leaderSearch{wanted: map[string]*Group{}, joined: joined, found: &result.found, progress: progress}
+	for name, group := range result.groups {
+		_, found := result.found.records[name]
+		hasLeader := isClassic(group) && wire.OrEmpty(group.State) == stateStable && len(group.Members) > 0
+		if hasLeader && !found && group.Leader == nil {
+			search.wanted[name] = group
+		}
+	}
+	if len(search.wanted) == 0 {
+		return
+	}
+	err := in.withLogReader(ctx, topic, result.partition, func(reader *rpc.LogReader) error { return search.run(ctx, reader) })
+	if isSlowRead(err) && search.records > 0 {
+		err = fmt.Errorf("%w: %w", errSearchUnfinished, err)
+	}
+	result.searchErrs = map[string]error{}
+	for name, group := range search.wanted {
+		result.searchErrs[name] = err
+		group.Leader = lastingLeader(group, search.compacted[name].record)
+	}
+}
+
+// leaderSearch finds the records of groups that have not rebalanced for a long time, in one partition.
+// It keeps at most two record heads per group.
+type leaderSearch struct {
+	wanted map[string]*Group // groups whose latest record is not found yet
+	joined map[string]joinedWith
+	found  *foundRecords
+	// compacted has records from the start of the log, which may be outdated.
+	compacted map[string]foundRecord
+	records   int64
+	progress  *searchProgress
+}
+
+// run searches until no group is wanted, or returns why it stopped.
+func (s *leaderSearch) run(ctx context.Context, reader *rpc.LogReader) error {
+	start, end, err := reader.Bounds(ctx)
+	if err != nil {
+		return err
+	}
+	end = min(end, s.found.from)
+	s.readCompacted(ctx, reader, start, end)
+	if len(s.wanted) == 0 {
+		return nil
+	}
+
+	reader.Budget = rpc.LogBudget{Records: math.MaxInt64, Bytes: math.MaxInt64}
+	inWindow := map[string]foundRecord{}
+	visit := func(r *kgo.Record) {
+		if name, ok := s.visit(r); ok {
+			inWindow[name] = decodeRecord(r, offsetslog.DecodeHead)
+		}
+	}
+	s.found.from, err = reader.Backwards(ctx, end, start, visit, func() bool {
+		for name, record := range inWindow {
+			s.accept(name, record)
+		}
+		clear(inWindow)
+		return len(s.wanted) == 0
+	})
+	if err == nil && len(s.wanted) > 0 {
+		return rpc.ErrLogStart
+	}
+	return err
+}
+
+// readCompacted reads the start of the log, where compaction leaves the record of an old rebalance. It
+// accepts the records that the members confirm as current, which saves reading the commits since.
+func (s *leaderSearch) readCompacted(ctx context.Context, reader *rpc.LogReader, start, end int64) {
+	ctx, stop := rpc.Share(ctx, 0.5)
+	defer stop()
+	s.compacted = map[string]foundRecord{}
+	reader.Budget.Bytes = compactedBytes
+	// The backward search covers these offsets too, and reports any lasting error.
+	_ = reader.Scan(ctx, start, end, func(r *kgo.Record) {
+		name, ok := s.visit(r)
+		if !ok {
+			return
+		}
+		found := decodeRecord(r, offsetslog.DecodeHead)
+		s.compacted[name] = found
+		if s.joined[name].confirms(found.record) {
+			s.accept(name, found)
+		}
+		if len(s.wanted) == 0 {
+			reader.Budget.Bytes = 0 // ends the scan without canceling a request
+		}
+	})
+}
+
+// visit counts r, and returns its group if r is a rebalance of a wanted group.
+func (s *leaderSearch) visit(r *kgo.Record) (group string, ok bool) {
+	s.records++
+	if s.records%progressRecords == 0 {
+		s.progress.add(progressRecords)
+	}
+	key, err := offsetslog.ParseKey(r.Key)
+	isRebalance := err == nil && key.Kind == LogGeneration && !r.Attrs.IsControl()
+	if !isRebalance || s.wanted[key.Group] == nil {
+		return "", false
+	}
+	return s.wanted[key.Group].Group, true // key.Group would retain the fetch response
+}
+
+func (s *leaderSearch) accept(group string, record foundRecord) {
+	s.found.records[group] = record
+	delete(s.wanted, group)
+}
+
+// lastingLeader returns the leader in a record of any age, if it must still lead. The coordinator
+// replaces a dynamic leader only by removing it, but a static leader that misses a rebalance remains a
+// member (ClassicGroup.maybeElectNewJoinedLeader).
+func lastingLeader(group *Group, record offsetslog.Head) *string {
+	if record.Leader == nil {
+		return nil
+	}
+	for i := range group.Members {
+		member := &group.Members[i]
+		if member.ID == *record.Leader && member.Instance == nil {
+			return record.Leader
+		}
+	}
+	return nil
+}
+
+// joinedWith has the previous generation that each member reported in its latest JoinGroup request
+// (KIP-792), by member ID. New members and older clients report none.
+type joinedWith map[string]int32
+
+func joinedWithOf(d described) joinedWith {
+	joined := joinedWith{}
+	for i, member := range d.metadata {
+		if member.JoinedWith != nil && *member.JoinedWith > 0 {
+			joined[d.group.Members[i].ID] = *member.JoinedWith
+		}
+	}
+	return joined
+}
+
+// confirms reports whether record is the current generation: its leader last joined from the generation
+// before it, and no member has joined from a later generation.
+func (j joinedWith) confirms(record offsetslog.Head) bool {
+	for _, generation := range j {
+		if generation >= record.Generation {
+			return false
+		}
+	}
+	previous, reported := j[wire.OrEmpty(record.Leader)]
+	return reported && previous == record.Generation-1
+}
+
+// searchProgress adds up the records that concurrent searches have read.
+type searchProgress struct {
+	report  func(records int64) // may be nil
+	mu      sync.Mutex
+	records int64
+}
+
+func (p *searchProgress) add(records int64) {
+	if p.report == nil {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.records += records
+	p.report(p.records)
+}
