@@ -82,10 +82,13 @@ func TestTheGroupOfTransactionsIsShownWithItsOwnerAndHasNoLag(t *testing.T) {
 		fake := newCluster(t)
 		produceAndCommit(t, fake, "enrich", 0, 10, 10)
 		produceAndCommit(t, fake, "enrich.transact", 0, 0, 3)
-		for _, args := range []string{"group list --max-lag 0 --state empty", "group describe enrich.transact"} {
+		for args, want := range map[string]string{
+			"group list --max-lag 0 --state empty": "COORDINATOR TRANSACTIONS-OF enrich",
+			"group describe enrich.transact":       "GROUP TRANSACTIONS-COMMIT-TO enrich enrich.transact",
+		} {
 			result := fake.run(t, strings.Fields(args)...)
 			result.wantCode(exit.OK)
-			if want := "GROUP TRANSACTIONS-COMMIT-TO enrich enrich.transact"; !strings.Contains(strings.Join(strings.Fields(result.stdout), " "), want) {
+			if !strings.Contains(strings.Join(strings.Fields(result.stdout), " "), want) {
 				t.Errorf("%s: got\n%s\nwant the table %q", args, result.stdout, want)
 			}
 		}

@@ -14,6 +14,9 @@ import (
 
 // FlagError converts an error from pflag to a usage error that says what to pass instead.
 func FlagError(command *cobra.Command, err error) error {
+	if args := command.Flags().Args(); command.HasSubCommands() && len(args) > 0 {
+		return NeedCommand(command, args) // the flag may be valid for the command that was meant
+	}
 	help := fmt.Sprintf("; see '%s --help'", command.CommandPath())
 	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		return exit.Usagef("invalid --%s %q: %s%s", invalid.GetFlag().Name, invalid.GetValue(), Advice(invalid.GetFlag(), err), help)
@@ -33,6 +36,9 @@ func FlagError(command *cobra.Command, err error) error {
 		if name == "--dry-run" && command.Flags().Lookup("execute") != nil {
 			return exit.Usagef("unknown flag --dry-run; a dry run is the default, so remove it and --execute%s", help)
 		}
+		if name == "--group" {
+			return exit.Usagef("unknown flag --group; pass the group as an argument: '%s GROUP'%s", commandForGroup(command), help)
+		}
 		if letters := unknown.GetSpecifiedShortnames(); letters != "" {
 			if name = "-" + unknown.GetSpecifiedName(); "-"+letters != name {
 				name += " in -" + letters
@@ -44,6 +50,18 @@ func FlagError(command *cobra.Command, err error) error {
 		return exit.Usagef("unknown flag %s; put -- before a name that begins with a dash%s", name, help)
 	}
 	return exit.Usagef("%v%s", err, help)
+}
+
+// commandForGroup returns the words to type before a group id: those of command if it takes groups, and
+// otherwise those of 'group describe'.
+func commandForGroup(command *cobra.Command) string {
+	switch {
+	case strings.Contains(command.Use, "groups [GROUP"):
+		return command.CommandPath() + " groups"
+	case strings.Contains(command.Use, "GROUP"):
+		return command.CommandPath()
+	}
+	return command.Root().Name() + " group describe"
 }
 
 // similarFlags suggests flags for an unknown name, using cobra's rules for commands. As a fallback it

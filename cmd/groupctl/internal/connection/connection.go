@@ -39,6 +39,7 @@ type Config struct {
 	// Dial connects to brokers; nil means TCP.
 	Dial   func(ctx context.Context, network, address string) (net.Conn, error)
 	Getenv func(string) string
+	// Stderr must be safe for concurrent use if --debug is set.
 	Stderr io.Writer
 	// Settings decides between a bootstrap address in a flag and one in the properties file.
 	Settings *settings.Settings
@@ -51,15 +52,17 @@ type Connector struct {
 	deps      Config
 	bootstrap string
 	security  securityFlags
+	debug     bool
 	loginHint string
 }
 
 // New returns a Connector. Call [Connector.AddFlags] before the command line is parsed.
 func New(config Config) *Connector { return &Connector{deps: config} }
 
-// AddFlags adds --bootstrap-server, --config, and the TLS and SASL flags.
+// AddFlags adds --bootstrap-server, --config, --debug, and the TLS and SASL flags.
 func (c *Connector) AddFlags(flags *pflag.FlagSet) {
 	flags.StringVarP(&c.bootstrap, "bootstrap-server", "b", "", "bootstrap brokers: host:port,host:port (default: the environment variable "+BootstrapVariable+")")
+	flags.BoolVar(&c.debug, "debug", false, "log each Kafka connection and request to stderr, without its contents")
 	c.security.addTo(flags)
 }
 
@@ -195,6 +198,9 @@ func (c *Connector) newClient(ctx context.Context, config clientfile.Config, see
 	}
 	if c.deps.Dial != nil {
 		options = append(options, kgo.Dialer(c.deps.Dial))
+	}
+	if c.debug {
+		options = append(options, kgo.WithHooks(newRequestLog(c.deps.Stderr)))
 	}
 	perBroker := brokerTimeout(timeout)
 	client, err := kgo.NewClient(append(options,

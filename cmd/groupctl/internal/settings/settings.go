@@ -60,7 +60,7 @@ func isSecurity(flag string) bool {
 // settingName returns a flag's name in a profile: timeout for the global --timeout, and watch-rate
 // for the --rate of watch.
 func settingName(command *cobra.Command, flag *pflag.Flag) string {
-	if command.Root().PersistentFlags().Lookup(flag.Name) != nil {
+	if command.Root().PersistentFlags().Lookup(flag.Name) == flag {
 		return flag.Name
 	}
 	_, path, _ := strings.Cut(command.CommandPath(), " ")

@@ -3,6 +3,7 @@ package group
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,7 +25,8 @@ func newDescribeCommand(s *session.Session) *cobra.Command {
 		Long: `Show each group's type (classic, consumer, share or streams), state, assignor, coordinator,
 generation, consumer lag, members and assignments. SINCE is when the generation began, in UTC.
 
-For a classic group, the leader and generation are read from __consumer_offsets. The other
+For a classic group, the leader and generation are read from __consumer_offsets. If the group
+has been stable for a long time, that search can take most of --timeout. The other group
 types have no leader, and GENERATION is the group epoch. While such a group moves partitions,
 HELD-UP-BY lists the members that others are waiting for. WARMING-UP lists the groupkit
 members that are loading state for partitions they will take over (member.Config.WarmUp).
@@ -73,7 +75,7 @@ A group with member.Config.AutoBalance also shows its measured load:
 
 Needs DESCRIBE on each group and its topics. A precise AGE also needs READ on the topics, and
 LOST-IN needs DESCRIBE_CONFIGS. The leader and generation of a classic group need DESCRIBE
-and READ on __consumer_offsets.`,
+and READ on __consumer_offsets. A groupkit leader with Announce is shown without them.`,
 		Example: `  groupctl -b localhost:9092 group describe orders
   groupctl -b localhost:9092 group describe orders --partitions
   groupctl -b localhost:9092 group describe orders --max-lag 10000 --max-age 5m
@@ -89,8 +91,14 @@ and READ on __consumer_offsets.`,
 		if err := limits.check(); err != nil {
 			return err
 		}
+		status := output.NewStatus(s.Stderr)
+		progress := inspect.LogProgress(func(records int64) {
+			status.Show(fmt.Sprintf("groupctl: searching older records for the group leader: %d read", records))
+		})
 		return limits.setExitCode(s, session.Run(command, s, session.Query[[]inspect.Group]{
+			Options: []inspect.Option{progress},
 			Inspect: func(ctx context.Context, in *inspect.Inspector) (inspect.Answer[[]inspect.Group], error) {
+				defer status.Clear()
 				answer, err := in.DescribeGroups(ctx, inspect.GroupDetails{Log: true, Lag: true, Age: true}, groups...)
 				if err == nil {
 					limits.evaluate(&answer)
@@ -135,6 +143,21 @@ func groupTables(t *output.Table, groups []inspect.Group, partitions bool) {
 	} else {
 		topicLagTable(t, row, groups)
 	}
+}
+
+// transactTable relates groups that use transact.Run to the groups that hold the offsets of their transactions.
+func transactTable(t *output.Table, groups []inspect.Group) {
+	var rows [][]string
+	for _, g := range groups {
+		if g.TransactGroup != nil {
+			rows = append(rows, []string{output.Name(g.Group), output.Name(*g.TransactGroup)})
+		}
+		if g.TransactOf != nil {
+			rows = append(rows, []string{output.Name(*g.TransactOf), output.Name(g.Group)})
+		}
+	}
+	slices.SortFunc(rows, slices.Compare)
+	t.Section(slices.CompactFunc(rows, slices.Equal), "GROUP", "TRANSACTIONS-COMMIT-TO")
 }
 
 // groupLeader returns the LEADER cell, which is empty if the member table already shows the leader.

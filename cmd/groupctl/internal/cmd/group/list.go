@@ -38,6 +38,9 @@ have committed offsets or assigned partitions in that topic.
 unprocessed record, and the time until retention can delete that record (LOST-IN). A trailing
 + means that the value is unknown for some partitions.
 
+TRANSACTIONS-OF marks a group that only stores the transactional offsets of the named group,
+which uses transact.Run. Its lag means nothing.
+
 ` + limitsHelp + `
 
 Needs DESCRIBE on the groups or on the cluster; brokers silently omit unauthorized groups.
@@ -112,7 +115,8 @@ func oneOf(value *string, wanted []string) bool {
 }
 
 func groupListTable(t *output.Table, groups []inspect.Group, lag bool) {
-	head := []string{"GROUP", "TYPE", "STATE", "MEMBERS", "ASSIGNOR", "PROTOCOL", "COORDINATOR"}
+	head := []string{"GROUP", "TYPE", "STATE", "MEMBERS", "ASSIGNOR", "PROTOCOL", "COORDINATOR", "TRANSACTIONS-OF"}
+	t.OmitIfAll(output.Unknown, "TRANSACTIONS-OF")
 	if lag {
 		head = slices.Insert(head, 4, "LAG", "AGE", "LOST-IN")
 		t.OmitIfAll("0s", "AGE")
@@ -127,28 +131,12 @@ func groupListTable(t *output.Table, groups []inspect.Group, lag bool) {
 	}
 	row(head)
 	for _, g := range groups {
-		cells := []string{output.Name(g.Group), output.OptionalName(g.Type), output.OptionalName(g.State), memberCount(g), output.OptionalName(g.Assignor), output.OptionalName(g.ProtocolType), output.Number(g.Coordinator)}
+		cells := []string{output.Name(g.Group), output.OptionalName(g.Type), output.OptionalName(g.State), memberCount(g), output.OptionalName(g.Assignor), output.OptionalName(g.ProtocolType), output.Number(g.Coordinator), output.OptionalName(g.TransactOf)}
 		if lag {
 			cells = slices.Insert(cells, 4, groupLag(g), groupAge(g), groupLostIn(g))
 		}
 		row(cells)
 	}
-	transactTable(t, groups)
-}
-
-// transactTable relates groups that use transact.Run to the groups that hold the offsets of their transactions.
-func transactTable(t *output.Table, groups []inspect.Group) {
-	var rows [][]string
-	for _, g := range groups {
-		if g.TransactGroup != nil {
-			rows = append(rows, []string{output.Name(g.Group), output.Name(*g.TransactGroup)})
-		}
-		if g.TransactOf != nil {
-			rows = append(rows, []string{output.Name(*g.TransactOf), output.Name(g.Group)})
-		}
-	}
-	slices.SortFunc(rows, slices.Compare)
-	t.Section(slices.CompactFunc(rows, slices.Equal), "GROUP", "TRANSACTIONS-COMMIT-TO")
 }
 
 // usualProtocol reports whether a group's protocol type is implied by its group type.

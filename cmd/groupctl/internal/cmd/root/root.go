@@ -63,7 +63,7 @@ Durations are written as 90s, 2d12h or PT2H. Times are written as 2026-01-31T12:
 a date, or as a duration ago, and are UTC unless they have a zone.
 
 Flags can also be set in the environment (GROUPCTL_TIMEOUT for --timeout) or in a profile
-(--profile).
+(--profile). --brokers, --command-config and --format are accepted for -b, --config and -o.
 
 'groupctl completion bash' (or zsh, fish, powershell) prints a shell completion script for
 commands, flags, groups and topics.`
@@ -78,6 +78,9 @@ commands, flags, groups and topics.`
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.SetErr(s.Stderr)
 	s.AddFlags(root.PersistentFlags())
+	cmdline.AddAlias(root.PersistentFlags(), "brokers", "bootstrap-server")
+	cmdline.AddAlias(root.PersistentFlags(), "command-config", "config")
+	cmdline.AddAlias(root.PersistentFlags(), "format", "output")
 	root.PersistentPreRunE = func(command *cobra.Command, _ []string) error {
 		if name := command.Name(); name == "help" || name == "man" || strings.HasPrefix(name, cobra.ShellCompRequestCmd) || command.Parent() != nil && command.Parent().Name() == "completion" {
 			return nil // these must work even with invalid settings

@@ -161,7 +161,7 @@ func wantsJSON(command *cobra.Command, args []string) bool {
 			i++
 			value = args[i]
 		}
-		if known.Name == "output" {
+		if cmdline.CanonicalName(known) == "output" {
 			wants = value == output.FormatJSON
 		}
 	}
