@@ -142,7 +142,8 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 	if !how.NoLog && (!topic.Absent || recorder.Last != nil) { // some services hide the topic
 		var problems []Problem
 		observed, loggedFrom, problems = in.logged(ctx, group, period.From, recorder.Last, commits)
-		if interrupted = errors.Is(ctx.Err(), context.Canceled); interrupted {
+		interrupted = errors.Is(ctx.Err(), context.Canceled)
+		if interrupted {
 			answer.missing(Problem{
 				Code: CodeRequestFailed, Target: group, Cause: ctx.Err(),
 				Message: "interrupted before the log was fully read, so the group's history is incomplete; run it again and let it finish",
@@ -249,7 +250,8 @@ func (in *Inspector) logged(ctx context.Context, group string, since time.Time, 
 				warn(p)
 				continue
 			}
-			if reported = reported || p.Code == CodeLogTruncated; reported && reaches {
+			reported = reported || p.Code == CodeLogTruncated
+			if reported && reaches {
 				continue
 			}
 			if i, known := causes[p.Message]; known {

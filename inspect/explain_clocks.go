@@ -29,7 +29,8 @@ type clocks struct {
 // arrived between two samples.
 func (in *Inspector) producerClocks(ctx context.Context, samples lagSamples) map[rpc.PartitionID]time.Duration {
 	var positions []oldest.Position
-	ends, topics := map[rpc.PartitionID]int64{}, map[string]bool{}
+	ends := map[rpc.PartitionID]int64{}
+	topics := map[string]bool{}
 	for p := range samples.idle() {
 		if from, end := samples[0].offsets[p].end, samples[len(samples)-1].offsets[p].end; from < end {
 			positions = append(positions, oldest.Position{PartitionID: p, At: from})

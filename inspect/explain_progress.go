@@ -49,7 +49,8 @@ type timedOffset struct {
 func (h *commitHistory) addLogged(entries []LogEntry) {
 	for _, e := range entries {
 		c := e.Commit
-		if c == nil || c.Offset == nil || e.Transaction != nil && e.Transaction.Outcome != offsetslog.TransactionCommitted {
+		isUncommitted := e.Transaction != nil && e.Transaction.Outcome != offsetslog.TransactionCommitted
+		if c == nil || c.Offset == nil || isUncommitted {
 			continue
 		}
 		p := rpc.PartitionID{Topic: c.Topic, Partition: c.Partition}
@@ -103,7 +104,9 @@ func (in *Inspector) backlogs(ctx context.Context, group *Group, observed []expl
 	if wire.OrEmpty(group.Type) == wire.TypeShare {
 		return nil, nil // it has neither owners nor commits
 	}
-	owners, idle, now := ownershipIn(observed), timer.samples.idle(), timer.now
+	owners := ownershipIn(observed)
+	idle := timer.samples.idle()
+	now := timer.now
 	assigned := map[rpc.PartitionID]time.Time{}
 	for _, row := range group.Lag.Partitions {
 		if row.Uncommitted && row.Member != nil && row.Start != nil && row.End != nil && *row.Start < *row.End {
@@ -138,10 +141,12 @@ func (in *Inspector) backlogs(ctx context.Context, group *Group, observed []expl
 			b.Lag = *row.Lag
 			_, changed := timer.commits.changed[row.id()]
 			isFuture := row.Age == nil && row.Next != nil // its timestamp was read, but is unusable
-			b.Undated = idle[row.id()] && now.Sub(since) < timer.stallAfter && (timer.clocks.atLeast || isFuture && !changed)
+			lacksTime := isFuture && !changed
+			b.Undated = idle[row.id()] && now.Sub(since) < timer.stallAfter && (timer.clocks.atLeast || lacksTime)
 		}
 		clock := owners.clock(row.id(), since, now)
-		b.Waited, b.Stalled = max(now.Sub(since), 0), clock.Stalled(time.Time{}, timer.stallAfter)
+		b.Waited = max(now.Sub(since), 0)
+		b.Stalled = clock.Stalled(time.Time{}, timer.stallAfter)
 		if i := slices.IndexFunc(group.Members, func(m Member) bool { return m.ID == wire.OrEmpty(row.Member) }); i >= 0 {
 			b.Owner = refOf(&group.Members[i])
 		}
@@ -157,12 +162,14 @@ func refOf(m *Member) *watch.MemberRef {
 // waitingSince returns since when a partition's backlog has waited without progress, and whether
 // the wait may have been shorter.
 func (t backlogTimer) waitingSince(row PartitionLag) (since time.Time, unconfirmed bool) {
-	p, offset := row.id(), *cmp.Or(row.Next, row.Committed)
+	p := row.id()
+	offset := *cmp.Or(row.Next, row.Committed)
 	change, changed := t.commits.changed[p]
 	if changed && change.offset != *row.Committed {
 		return t.now, false // it has committed since the lag was read
 	}
-	if since = t.arrival(p, offset, row.written); row.due.After(since) {
+	since = t.arrival(p, offset, row.written)
+	if row.due.After(since) {
 		since = row.due
 	}
 	unconfirmed = !t.confirms(p, offset, *row.Lag)
@@ -198,10 +205,12 @@ func (t backlogTimer) arrival(p rpc.PartitionID, offset int64, timestamp time.Ti
 // to have arrived recently.
 func (t backlogTimer) confirms(p rpc.PartitionID, offset, lag int64) bool {
 	_, by := t.samples.arrival(p, offset)
-	watched, interval, rate := t.now.Sub(cmp.Or(by, t.now)), t.commits.interval[p], t.samples.rate(p)
-	return watched >= t.stallAfter ||
-		interval > 0 && watched > interval+time.Second ||
-		rate > 0 && watched > 0 && float64(lag) >= rate*t.stallAfter.Seconds()/2
+	watched := t.now.Sub(cmp.Or(by, t.now))
+	interval := t.commits.interval[p]
+	rate := t.samples.rate(p)
+	missedCommit := interval > 0 && watched > interval+time.Second
+	isLagOld := rate > 0 && watched > 0 && float64(lag) >= rate*t.stallAfter.Seconds()/2
+	return watched >= t.stallAfter || missedCommit || isLagOld
 }
 
 // firstArrivals returns the first record that each partition received after the given time.
@@ -270,7 +279,8 @@ func ownershipIn(observed []explain.Observation) ownership {
 		return o.Record == nil && (o.Look == nil || !o.Look.Settled())
 	})
 	slices.SortStableFunc(states, func(a, b explain.Observation) int { return a.At.Compare(b.At) })
-	changes, before := ownership{}, rpc.PartitionSet{}
+	changes := ownership{}
+	before := rpc.PartitionSet{}
 	for _, o := range states {
 		var members []watch.Member
 		if o.Record != nil {

@@ -56,7 +56,8 @@ func (in *Inspector) record(ctx context.Context, recorder *poll.Recorder, how Ex
 		}
 	}
 	run(how.For)
-	isSuspect := len(samples.idle()) > 0 || recorder.Last != nil && !recorder.Last.Settled()
+	isRebalancing := recorder.Last != nil && !recorder.Last.Settled()
+	isSuspect := len(samples.idle()) > 0 || isRebalancing
 	if isSuspect && how.For >= defaultRecording && how.For < confirmingRecording && ctx.Err() == nil {
 		run(confirmingRecording - how.For)
 	}
@@ -120,7 +121,8 @@ func (s lagSamples) rate(p rpc.PartitionID) float64 {
 	if len(s) < 2 {
 		return 0
 	}
-	first, last := s[0], s[len(s)-1]
+	first := s[0]
+	last := s[len(s)-1]
 	if was, ok := first.offsets[p]; ok && last.at.After(first.at) {
 		return float64(max(last.offsets[p].end-was.end, 0)) / last.at.Sub(first.at).Seconds()
 	}
@@ -174,7 +176,8 @@ func loadsOf(group *Group, now time.Time) (all []explain.Observation) {
 			load.Utilization, load.PartitionUtilization = *m.Load.Utilization, row.Load.Demand / *m.Load.Capacity
 		}
 		if row.Load.Overloaded() {
-			load.Utilization, load.PartitionUtilization = max(load.Utilization, row.Load.Demand), row.Load.Demand
+			load.Utilization = max(load.Utilization, row.Load.Demand)
+			load.PartitionUtilization = row.Load.Demand
 		}
 		if load.Utilization > 0 {
 			all = append(all, explain.Observation{At: now, Source: explain.SourcePoll, Load: &load})

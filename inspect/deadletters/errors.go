@@ -31,7 +31,8 @@ func isID(word string) bool {
 			digits++
 		}
 	}
-	return digits >= 4 || len(word) >= 8 && strings.Trim(strings.TrimPrefix(word, "0x"), "0123456789abcdefABCDEF") == ""
+	isLongHex := len(word) >= 8 && strings.Trim(strings.TrimPrefix(word, "0x"), "0123456789abcdefABCDEF") == ""
+	return digits >= 4 || isLongHex
 }
 
 // split separates an error into the words that contain digits and the text

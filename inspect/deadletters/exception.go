@@ -11,7 +11,8 @@ var springPreamble = regexp.MustCompile(`^Listener (?:failed|method '[^']*' thre
 
 // readException sets Error to the root cause of a Java exception. Any argument may be nil.
 func (l *Record) readException(class, message *string, trace []byte) {
-	l.trace, l.reported = trace, exceptionText(class, message)
+	l.trace = trace
+	l.reported = exceptionText(class, message)
 	if cause := rootCause(trace); cause != "" {
 		l.Error = &cause
 		return

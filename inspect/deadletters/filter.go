@@ -86,7 +86,8 @@ func (f *Filter) span(partition int32, start, end int64) (from, to int64) {
 		case at.Offset == nil:
 			return start, end
 		case *at.Offset >= start && *at.Offset < end:
-			from, to = min(from, *at.Offset), max(to, *at.Offset+1)
+			from = min(from, *at.Offset)
+			to = max(to, *at.Offset+1)
 		}
 	}
 	return from, max(from, to)

@@ -55,7 +55,8 @@ func (l *Record) readGroupkit() {
 		// The first release wrote fewer headers, so earlier ones must not fill the gaps.
 		latest := h[h.last(memberbytes.LetterTopic):]
 		l.Origin = originOf(topic, h.decimal(memberbytes.LetterPartition), h.decimal(memberbytes.LetterOffset), latest.decimal(memberbytes.LetterTime))
-		l.Group, l.Attempts = latest.text(memberbytes.LetterGroup), latest.decimal(memberbytes.LetterAttempts)
+		l.Group = latest.text(memberbytes.LetterGroup)
+		l.Attempts = latest.decimal(memberbytes.LetterAttempts)
 	}
 	l.Error = h.text(memberbytes.LetterError)
 }

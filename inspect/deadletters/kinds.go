@@ -117,7 +117,8 @@ func (f *family) see(numbers []string) (tooMany bool) {
 		if f.seen[i] == nil {
 			continue
 		}
-		if f.seen[i][number] = true; len(f.seen[i]) > maxDistinctNumbers || number == anyNumber {
+		f.seen[i][number] = true
+		if len(f.seen[i]) > maxDistinctNumbers || number == anyNumber {
 			f.seen[i], tooMany = nil, true
 		}
 	}
@@ -150,7 +151,8 @@ func (f *family) merge() (fewer int) {
 // list returns the most frequent kinds by descending count, and the number of records not counted in
 // them.
 func (k *kinds) list() (top []Kind, others int64) {
-	top, others = []Kind{}, k.evicted
+	top = []Kind{}
+	others = k.evicted
 	for i, r := range k.sorted(func(r *row) int64 { return r.kind.Letters }) {
 		if i < maxKinds {
 			top = append(top, r.kind)
@@ -200,7 +202,8 @@ func (k *Kind) add(letter Record) {
 }
 
 func (k *Kind) merge(other Kind) {
-	if k.Letters == 0 || other.Last != nil && (k.Last == nil || !other.Last.Before(*k.Last)) {
+	isLatest := other.Last != nil && (k.Last == nil || !other.Last.Before(*k.Last))
+	if k.Letters == 0 || isLatest {
 		k.Last, k.Example = other.Last, other.Example
 	}
 	if other.First != nil && (k.First == nil || other.First.Before(*k.First)) {

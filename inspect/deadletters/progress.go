@@ -47,11 +47,13 @@ func (p progress) metadata() string {
 	var ahead []byte
 	previous := p.next
 	for _, offset := range p.ahead {
-		ahead, previous = binary.AppendUvarint(ahead, uint64(offset-previous)), offset
+		ahead = binary.AppendUvarint(ahead, uint64(offset-previous))
+		previous = offset
 	}
 	var text []byte
 	for _, m := range []progressMetadata{{p.run, p.filter, p.maxReplays, p.skipped, ahead}, {Run: p.run, Ahead: ahead}, {Run: p.run}} {
-		if text, _ = json.Marshal(m); len(text) <= maxMetadataBytes { // cannot fail for parsed values
+		text, _ = json.Marshal(m)
+		if len(text) <= maxMetadataBytes { // cannot fail for parsed values
 			break
 		}
 	}
@@ -70,7 +72,8 @@ func progressFrom(next int64, metadata string) progress {
 		if size <= 0 || offset+int64(distance) < offset {
 			return p
 		}
-		offset, rest = offset+int64(distance), rest[size:]
+		offset = offset + int64(distance)
+		rest = rest[size:]
 		p.ahead = append(p.ahead, offset)
 	}
 }

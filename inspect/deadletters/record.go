@@ -147,7 +147,9 @@ func (l *Record) StackTrace() string { return validText(string(l.trace)) }
 // detached returns a copy that does not keep the rest of the record's batch in memory.
 func (l *Record) detached() Record {
 	r := *l.Record
-	r.Key, r.Value, r.Headers = bytes.Clone(r.Key), bytes.Clone(r.Value), slices.Clone(r.Headers)
+	r.Key = bytes.Clone(r.Key)
+	r.Value = bytes.Clone(r.Value)
+	r.Headers = slices.Clone(r.Headers)
 	for i, h := range r.Headers {
 		r.Headers[i] = kgo.RecordHeader{Key: strings.Clone(h.Key), Value: bytes.Clone(h.Value)}
 	}

@@ -44,7 +44,10 @@ func (t *Topic) otherReplays(ctx context.Context, own string) (func(Record) bool
 				selected = func(l Record) bool { return l.Replays < p.maxReplays && matches(l) }
 			}
 			sent[r.Partition] = append(sent[r.Partition], func(l Record) bool {
-				return p.isAhead(l.Offset) || l.Offset < p.next && !slices.Contains(p.skipped, l.Offset) && selected(l)
+				if p.isAhead(l.Offset) {
+					return true
+				}
+				return l.Offset < p.next && !slices.Contains(p.skipped, l.Offset) && selected(l)
 			})
 		})
 	}

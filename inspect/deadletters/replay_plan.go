@@ -139,7 +139,9 @@ func (t *Topic) PlanReplay(ctx context.Context, request Request) (inspect.Answer
 	if err != nil {
 		answer.Warnings = append(answer.Warnings, problem.From(err, t.name, fmt.Sprintf("determine whether other replays of %q have sent the same records", t.name), fmt.Sprintf("DESCRIBE on the groups %s.replay-*", t.name)))
 	}
-	noGroup, noOrigin, duplicates := int64(0), int64(0), int64(0)
+	noGroup := int64(0)
+	noOrigin := int64(0)
+	duplicates := int64(0)
 	routes := map[string]*Route{}
 	unread := t.visit(ctx, l, &request.Filter, func(letter Record) bool {
 		route, ok := request.route(letter)

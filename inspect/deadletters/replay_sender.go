@@ -59,7 +59,8 @@ func (s *sender) send(ctx context.Context, part span) error {
 			default:
 				batch = append(batch, letter) // even if it was sent, so that at most one batch is ever ahead
 			}
-			if len(batch) == limit || len(batch) > 0 && i == len(records)-1 {
+			isFinalBatch := len(batch) > 0 && i == len(records)-1
+			if len(batch) == limit || isFinalBatch {
 				if err := s.write(ctx, batch, r.Offset+1); err != nil {
 					return err
 				}

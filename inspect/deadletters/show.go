@@ -28,7 +28,8 @@ func (t *Topic) Find(ctx context.Context, filter Filter, limit int) (inspect.Ans
 	found := &Letters{Topic: t.name, Letters: []Record{}}
 	answer.Data = found
 	answer.Errors = append(answer.Errors, t.visit(ctx, l, &filter, func(letter Record) bool {
-		if found.More = len(found.Letters) == limit; found.More {
+		found.More = len(found.Letters) == limit
+		if found.More {
 			return false
 		}
 		found.Letters = append(found.Letters, letter.detached())

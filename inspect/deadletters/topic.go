@@ -65,7 +65,9 @@ type log struct {
 // find returns the offset ranges in which the filter can match, or nil if the
 // topic cannot be read. It adds unreadable partitions to the answer's Errors.
 func find[T any](ctx context.Context, t *Topic, filter *Filter, answer *inspect.Answer[T]) (*log, error) {
-	answer.ObservedAt, answer.Warnings, answer.Errors = time.Now().UTC(), []inspect.Problem{}, []inspect.Problem{}
+	answer.ObservedAt = time.Now().UTC()
+	answer.Warnings = []inspect.Problem{}
+	answer.Errors = []inspect.Problem{}
 	fail := func(p inspect.Problem) (*log, error) {
 		answer.Errors = append(answer.Errors, p)
 		return nil, p
@@ -122,7 +124,8 @@ func find[T any](ctx context.Context, t *Topic, filter *Filter, answer *inspect.
 			l.hidden += to - from
 			blocked = append(blocked, fmt.Sprintf("%d:%d", p.Partition, end))
 		}
-		if start, end = filter.span(p.Partition, start, end); start >= 0 && start < end {
+		start, end = filter.span(p.Partition, start, end)
+		if start >= 0 && start < end {
 			l.spans = append(l.spans, span{p.Partition, start, end})
 		}
 	}

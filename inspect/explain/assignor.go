@@ -32,7 +32,8 @@ func (obs *observations) slowAssignorRuns() []assignorRun {
 		case "planned":
 			p, ok := elected[s.Member]
 			delete(elected, s.Member)
-			if p.to = o.At; ok && p.generation == s.Generation && p.to.Sub(p.from) >= obs.limits.SlowPlan {
+			p.to = o.At
+			if ok && p.generation == s.Generation && p.to.Sub(p.from) >= obs.limits.SlowPlan {
 				all = append(all, p)
 			}
 		}
@@ -62,7 +63,8 @@ func waitedForAssignor(h *history, r *rebalance) bool {
 // for its assignment until its session expired.
 func (c departureClassifier) wasAssigning(d *departure) bool {
 	w := c.waitOf(d.rebalance)
-	leader, session := d.rebalance.before.Leader, c.sessionOf(d.member)
+	leader := d.rebalance.before.Leader
+	session := c.sessionOf(d.member)
 	if w == nil || leader == nil || *leader != d.member.ID || session == 0 || w.assignorFails() || w.completing() < session*8/10 {
 		return false
 	}
@@ -112,7 +114,8 @@ func detectSlowAssignments(h *history) []*finding {
 			// Completed waits were counted above, unless they began before the first
 			// poll.
 			begun := w.over && w.before == nil && !h.isLogged
-			if w.over && !begun || w.failedSyncs() > 0 || w.completing() < h.limits.SlowPlan {
+			isCounted := w.over && !begun
+			if isCounted || w.failedSyncs() > 0 || w.completing() < h.limits.SlowPlan {
 				continue
 			}
 			longest = max(longest, w.completing())
@@ -124,7 +127,8 @@ func detectSlowAssignments(h *history) []*finding {
 	if plans == 0 {
 		return nil
 	}
-	v.Members, v.Do = sortedRefs(involved), unlessOften(plans >= minRepeats, "this is rare", h.advise(doAssignFaster))
+	v.Members = sortedRefs(involved)
+	v.Do = unlessOften(plans >= minRepeats, "this is rare", h.advise(doAssignFaster))
 	v.Says = fmt.Sprintf("The leader took up to %s to compute the assignment, %s.", about.Duration(longest), times(plans))
 	return []*finding{v}
 }

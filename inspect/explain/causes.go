@@ -29,7 +29,9 @@ func detectUnreadable(h *history) []*finding {
 		}
 		failedSyncs := w.failedSyncs()
 		v.Sure = Likely
-		if failedSyncs < minFailedSyncs && w.completing() < longUnsettled || failedSyncs == 0 && !outlasts(h, w) {
+		isBrief := failedSyncs < minFailedSyncs && w.completing() < longUnsettled
+		mayBeSlowLeader := failedSyncs == 0 && !outlasts(h, w)
+		if isBrief || mayBeSlowLeader {
 			v.Sure = Possible
 		}
 		suspects := w.newcomers()
@@ -70,7 +72,8 @@ func outlasts(h *history, w wait) bool {
 // assignorFails reports whether the leader's assignor failed and forced the
 // members to rejoin.
 func (w wait) assignorFails() bool {
-	failedSyncs, unsettled := w.failedSyncs(), w.to.Sub(w.from)
+	failedSyncs := w.failedSyncs()
+	unsettled := w.to.Sub(w.from)
 	if failedSyncs < minFailedSyncs && w.before != nil && len(w.newcomers()) == 0 {
 		return false // the leader decoded the same members before
 	}
@@ -159,7 +162,8 @@ func mixedTypes(h *history) []*finding {
 		}
 	}
 	if len(involved) > 0 {
-		v.Sure, v.Do = stillRejected(h, rejected), doAllowMigration
+		v.Sure = stillRejected(h, rejected)
+		v.Do = doAllowMigration
 		v.Members = sortedRefs(involved)
 		v.Says = fmt.Sprintf("The group does not accept KIP-848 members: %s, which %s that protocol, %s rejected.", namedAll(v.Members), plural(len(v.Members), "uses", "use"), plural(len(v.Members), "was", "were"))
 		return []*finding{v}
@@ -176,7 +180,8 @@ func mixedTypes(h *history) []*finding {
 // rejected a KIP-848 member. The code is GROUP_ID_NOT_FOUND, which existing
 // members also get when their group is deleted.
 func isRejectedForType(text string) bool {
-	return strings.Contains(text, "custom assignor") || strings.Contains(text, "GROUP_ID_NOT_FOUND") && !strings.Contains(text, "lost its membership")
+	isJoinRejected := strings.Contains(text, "GROUP_ID_NOT_FOUND") && !strings.Contains(text, "lost its membership")
+	return strings.Contains(text, "custom assignor") || isJoinRejected
 }
 
 func plural(n int, one, more string) string {
@@ -238,7 +243,8 @@ func detectProtocols(h *history) []*finding {
 		}
 	}
 	if len(rejected) > 0 {
-		v.Members, v.Do = sortedRefs(rejected), adviceOnProtocols(h, fromElection)
+		v.Members = sortedRefs(rejected)
+		v.Do = adviceOnProtocols(h, fromElection)
 		group := ""
 		for _, o := range h.polls {
 			if o.Look.Assignor != nil {
@@ -249,7 +255,8 @@ func detectProtocols(h *history) []*finding {
 			v.Evidence = append(v.Evidence, Evidence{At: h.polls[len(h.polls)-1].At.UTC(), Source: SourcePoll, Text: fmt.Sprintf("the group uses the protocol %q", group)})
 		}
 		is, are := "is", "are"
-		if v.Sure = stillRejected(h, last); v.Sure == Possible {
+		v.Sure = stillRejected(h, last)
+		if v.Sure == Possible {
 			is, are = "was", "were"
 		}
 		v.Says = upperFirst(fmt.Sprintf("%s %s rejected: %s no protocol in common with the group.", namedAll(v.Members), plural(len(v.Members), is, are), plural(len(v.Members), "it has", "they have")))

@@ -41,7 +41,7 @@ func (b timelineBuilder) clients(t *Timeline, memberships []*membership, all []*
 		}
 	}
 	for _, o := range b.events {
-		if o.Said.Error == "" || o.Said.Kind != "lost" && o.Said.Kind != "fenced" || b.recovered(o) {
+		if !o.Said.isLoss() || b.recovered(o) {
 			continue
 		}
 		c.rejected(refOf(*o.Said), o)
@@ -87,7 +87,8 @@ func (c *clientBuilder) find(m watch.MemberRef) []int {
 }
 
 func (c *clientBuilder) new(m watch.MemberRef) int {
-	i, name := len(c.clients), identityOf(m)
+	i := len(c.clients)
+	name := identityOf(m)
 	c.clients, c.ended = append(c.clients, Client{MemberRef: m}), append(c.ended, time.Time{})
 	c.byName[name] = append(c.byName[name], i)
 	return i
@@ -108,7 +109,8 @@ func (c *clientBuilder) addMembership(l *membership) {
 	}
 	was := c.ended[i]
 	c.byID[ref.ID], c.clients[i].MemberRef = i, ref
-	if c.ended[i] = l.lastHeard; !l.isGone {
+	c.ended[i] = l.lastHeard
+	if !l.isGone {
 		c.ended[i] = c.t.To.Add(1)
 	}
 	until := l.To
@@ -119,7 +121,8 @@ func (c *clientBuilder) addMembership(l *membership) {
 		if had.To.After(until) {
 			had.To = until
 		}
-		if had.Span = c.t.clip(had.From, had.To); had.From.Before(had.To) {
+		had.Span = c.t.clip(had.From, had.To)
+		if had.From.Before(had.To) {
 			c.clients[i].Had = append(c.clients[i].Had, had)
 		}
 	}
@@ -173,7 +176,8 @@ func (c *clientBuilder) rejected(m watch.MemberRef, o Observation) {
 	found := c.find(m)
 	if len(found) == 0 {
 		i := c.new(m)
-		if found = []int{i}; m.ID != "" {
+		found = []int{i}
+		if m.ID != "" {
 			c.byID[m.ID] = i
 		}
 	}

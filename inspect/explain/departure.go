@@ -63,7 +63,8 @@ func (c departureClassifier) departures() []*departure {
 		for _, m := range r.left {
 			d := &departure{rebalance: r, member: m, began: began[m.ID]}
 			sameName := arrivals[identityOf(m.MemberRef)]
-			if c.findSuccessor(i, d, sameName, claimed); d.successor == nil {
+			c.findSuccessor(i, d, sameName, claimed)
+			if d.successor == nil {
 				c.findReturn(i, d, sameName, claimed)
 			}
 			c.classify(d)
@@ -180,8 +181,10 @@ func (c departureClassifier) handedOver(d *departure) bool {
 		if d.rebalance.at.Sub(r.at) > maxHandover { // skips most of a long history cheaply
 			continue
 		}
-		was, is := r.was(d.member.ID), r.is(d.member.ID)
-		if was == nil || len(was.Assigned) == 0 || is != nil && len(is.Assigned) > 0 {
+		was := r.was(d.member.ID)
+		is := r.is(d.member.ID)
+		keepsPartitions := is != nil && len(is.Assigned) > 0
+		if was == nil || len(was.Assigned) == 0 || keepsPartitions {
 			continue
 		}
 		last = r
@@ -198,13 +201,15 @@ func (c departureClassifier) handedOver(d *departure) bool {
 // leftEarly reports whether a static member departed before its session could
 // have expired. In a classic group, every generation restarts all sessions.
 func (c departureClassifier) leftEarly(d *departure) bool {
-	r, session := d.rebalance, c.sessionOf(d.member)
+	r := d.rebalance
+	session := c.sessionOf(d.member)
 	if d.member.Instance == nil || r.before.Type != "classic" || r.previous == nil {
 		return false
 	}
 	// A dead member in the new generation sends no SyncGroup, so the rebalance
 	// timeout can remove it sooner.
-	stayed, kept := r.at.Sub(r.previous.at), min(session, c.longestBefore(r))
+	stayed := r.at.Sub(r.previous.at)
+	kept := min(session, c.longestBefore(r))
 	if stayed+r.previous.assignTime >= kept*8/10 {
 		return false
 	}
@@ -242,12 +247,15 @@ func (r *rebalance) waitedOr(other time.Time) time.Time {
 // rebalance timeout, to rule out a slow rejoin.
 func (c departureClassifier) loggedExpiry(d *departure) bool {
 	r := d.rebalance
-	longest, session := c.longestBefore(r), c.sessionOf(d.member)
-	early := longest == 0 || session < longest && r.waited < longest-time.Second
+	longest := c.longestBefore(r)
+	session := c.sessionOf(d.member)
+	precedesTimeout := session < longest && r.waited < longest-time.Second
+	early := longest == 0 || precedesTimeout
 	if r.waited < c.limits.Slow || session == 0 || r.waited > session+3*time.Second || !early {
 		return false
 	}
-	from, to := r.waitedOr(r.at).Add(-10*time.Second), r.at.Add(2*time.Minute)
+	from := r.waitedOr(r.at).Add(-10 * time.Second)
+	to := r.at.Add(2 * time.Minute)
 	said := c.firstEvent(d.member, from, to, "fenced")
 	if said == nil {
 		said = c.firstEvent(d.member, from, to, "lost")
@@ -255,7 +263,9 @@ func (c departureClassifier) loggedExpiry(d *departure) bool {
 			return false
 		}
 	}
-	d.how, d.sure, d.loggedExpiry = howExpired, Certain, true
+	d.how = howExpired
+	d.sure = Certain
+	d.loggedExpiry = true
 	d.quote(said.At, SourceMember, fmt.Sprintf("%s reported that it was out of the group: %s", named(d.member.MemberRef), said.Said.Error))
 	d.quote(r.waitedSince, r.waitSource, fmt.Sprintf("the group waited for at least %s and continued without it; its session timeout is %s", about.Duration(r.waited), about.Duration(session)))
 	return true
@@ -264,11 +274,13 @@ func (c departureClassifier) loggedExpiry(d *departure) bool {
 // wasDropped reports whether the group waited for the member and then continued
 // without it.
 func (c departureClassifier) wasDropped(d *departure) bool {
-	r, waited := d.rebalance, c.awaited(d)
+	r := d.rebalance
+	waited := c.awaited(d)
 	if waited < c.limits.Slow {
 		return false
 	}
-	longest, session := c.longestBefore(r), c.sessionOf(d.member)
+	longest := c.longestBefore(r)
+	session := c.sessionOf(d.member)
 	if session > 0 && waited+c.limits.Slow < longest {
 		// Too early for the rebalance timeout: the member left, or its session
 		// expired.
@@ -407,7 +419,8 @@ func (c departureClassifier) othersCommitted(id string, r *rebalance) time.Time 
 			}
 			switch last := times[len(times)-1]; {
 			case last.After(r.lastCommit):
-				r.lastCommitter, r.lastCommit, r.secondCommit = m.ID, last, r.lastCommit
+				r.secondCommit = r.lastCommit
+				r.lastCommitter, r.lastCommit = m.ID, last
 			case last.After(r.secondCommit):
 				r.secondCommit = last
 			}
@@ -439,7 +452,8 @@ func gaps(times []time.Time) (usual, longest time.Duration) {
 func (obs *observations) firstEvent(m watch.Member, from, to time.Time, kind string) *Observation {
 	first := firstOf(obs.eventsBy[m.ID], from, to, kind)
 	if m.Instance != nil {
-		if other := firstOf(obs.eventsByInstance[*m.Instance], from, to, kind); first == nil || other != nil && other.At.Before(first.At) {
+		other := firstOf(obs.eventsByInstance[*m.Instance], from, to, kind)
+		if other != nil && (first == nil || other.At.Before(first.At)) {
 			first = other
 		}
 	}

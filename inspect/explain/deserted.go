@@ -13,13 +13,16 @@ func deserted(h *history, ordinary *finding, departures []*departure) bool {
 	if len(h.polls) == 0 || len(h.rebalances) == 0 {
 		return false
 	}
-	poll, last := h.polls[len(h.polls)-1], h.rebalances[len(h.rebalances)-1]
+	poll := h.polls[len(h.polls)-1]
+	last := h.rebalances[len(h.rebalances)-1]
 	if poll.Look.State != "Empty" || last.by != ordinary || len(last.after.Members) > 0 || len(last.left) == 0 {
 		return false
 	}
 	gone := refsOf(last.left)
 	v := ordinary
-	v.Cause, v.Sure, v.Do = Empty, Certain, doStartAgain
+	v.Cause = Empty
+	v.Sure = Certain
+	v.Do = doStartAgain
 	v.Says = fmt.Sprintf("The group has had no members for %s: the last %s, %s, went away.",
 		about.Duration(poll.At.Sub(last.at)), plural(len(gone), "one", "ones"), namedAll(gone))
 	v.Evidence, v.Members = nil, gone

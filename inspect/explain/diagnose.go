@@ -21,7 +21,8 @@ func Diagnose(group string, observations []Observation, limits Limits) Diagnosis
 func diagnose(h *history) (Diagnosis, []*finding) {
 	d := Diagnosis{Group: h.group, Sources: []Source{}, Rebalances: len(h.rebalances), Unknown: []string{}}
 	if len(h.all) > 0 {
-		d.From, d.To = h.all[0].At.UTC(), h.all[len(h.all)-1].At.UTC()
+		d.From = h.all[0].At.UTC()
+		d.To = h.all[len(h.all)-1].At.UTC()
 	}
 	for _, source := range []Source{SourceLog, SourcePoll, SourceMember} {
 		if slices.ContainsFunc(h.all, func(o Observation) bool { return o.Source == source }) {
@@ -40,7 +41,8 @@ func diagnose(h *history) (Diagnosis, []*finding) {
 	}
 	ordinary := find(Fine, Certain, doNothing)
 	all := findings(h, ordinary)
-	d.Verdicts, d.Accounts = make([]Verdict, 0, len(all)), countByCause(h, ordinary, all)
+	d.Verdicts = make([]Verdict, 0, len(all))
+	d.Accounts = countByCause(h, ordinary, all)
 	for _, f := range all {
 		d.Verdicts = append(d.Verdicts, f.Verdict)
 	}
@@ -120,7 +122,8 @@ func mergeDuplicates(all []Evidence) []Evidence {
 	counts := map[string]int{}
 	var gathered []Evidence
 	for _, e := range all {
-		if counts[e.Text]++; counts[e.Text] == 1 {
+		counts[e.Text]++
+		if counts[e.Text] == 1 {
 			first[e.Text] = len(gathered)
 			gathered = append(gathered, e)
 		}
@@ -138,7 +141,8 @@ func mergeDuplicates(all []Evidence) []Evidence {
 // change.
 func attributeFollowUps(h *history, ordinary *finding) {
 	for i, r := range h.rebalances {
-		if r.isQuiet() && len(r.causesOf("revoked")) > 0 || r.continuesWarmUp() {
+		assignsRevoked := r.isQuiet() && len(r.causesOf("revoked")) > 0
+		if assignsRevoked || r.continuesWarmUp() {
 			r.follows = true // according to the leader's log or the members' metadata
 			if i > 0 && h.rebalances[i-1].by != nil {
 				h.rebalances[i-1].by.claim(r)
@@ -211,7 +215,7 @@ func detectUnexplained(h *history) *finding {
 func claimOrdinary(h *history, ordinary *finding) []*rebalance {
 	var taken []*rebalance
 	for _, r := range h.rebalances {
-		if r.by == nil && (!r.isQuiet() || r.isRequested() && !r.continuesWarmUp()) {
+		if r.by == nil && r.isRoutine() {
 			ordinary.claim(r)
 		}
 		if r.by == ordinary {
@@ -219,6 +223,14 @@ func claimOrdinary(h *history, ordinary *finding) []*rebalance {
 		}
 	}
 	return taken
+}
+
+// isRoutine reports whether a rebalance changed the membership, or began a requested change.
+func (r *rebalance) isRoutine() bool {
+	if !r.isQuiet() {
+		return true
+	}
+	return r.isRequested() && !r.continuesWarmUp()
 }
 
 // isRequested reports whether a member triggered the rebalance on purpose: the
@@ -234,7 +246,7 @@ func (r *rebalance) isRequested() bool {
 func addLosses(h *history, v *finding) {
 	out := map[string]bool{}
 	for _, o := range h.events {
-		if o.Said.Error == "" || o.Said.Kind != "lost" && o.Said.Kind != "fenced" || h.recovered(o) {
+		if !o.Said.isLoss() || h.recovered(o) {
 			continue
 		}
 		ref := refOf(*o.Said)

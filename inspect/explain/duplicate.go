@@ -26,7 +26,8 @@ func detectDuplicates(h *history) []*finding {
 		}
 		ref := refOf(*o.Said)
 		what := "was fenced"
-		if isFenced = isFenced || out; !out {
+		isFenced = isFenced || out
+		if !out {
 			what = "was rejected"
 		}
 		last, fenced[cmp.Or(ref.ID, ref.ClientID)] = o.At, ref

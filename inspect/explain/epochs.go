@@ -75,10 +75,12 @@ func (t *epochTracker) group() watch.Group {
 func (t *epochTracker) change(at time.Time, epoch int32, apply func()) *rebalance {
 	r := &rebalance{at: at, source: SourceMember, before: t.group(), beforeAt: t.at}
 	apply()
-	if r.after = t.group(); epoch > 0 {
+	r.after = t.group()
+	if epoch > 0 {
 		r.after.Generation = &epoch
 	}
-	t.rebalances, t.at = append(t.rebalances, r), at
+	t.rebalances = append(t.rebalances, r)
+	t.at = at
 	return r
 }
 
@@ -88,7 +90,8 @@ func (t *epochTracker) joined(o Observation) {
 		if s.Instance != "" {
 			maps.DeleteFunc(t.members, func(_ string, m watch.Member) bool { return m.Instance != nil && *m.Instance == s.Instance })
 		}
-		t.members[s.Member], t.joining[s.Member] = watch.Member{MemberRef: refOf(*s)}, true
+		t.members[s.Member] = watch.Member{MemberRef: refOf(*s)}
+		t.joining[s.Member] = true
 	}
 	if t.at.IsZero() { // the first event: earlier members are unknown
 		enter()

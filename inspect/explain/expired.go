@@ -15,7 +15,8 @@ func detectExpiredSessions(h *history, departures []*departure) []*finding {
 	var at []time.Time
 	static, modern := true, true
 	for _, d := range departures {
-		if d.how != howExpired || d.rebalance.by != nil && d.rebalance.by != v && d.sure != Certain {
+		hasBetterCause := d.rebalance.by != nil && d.rebalance.by != v && d.sure != Certain
+		if d.how != howExpired || hasBetterCause {
 			continue
 		}
 		if d.sure.rank() < v.Sure.rank() {

@@ -174,7 +174,8 @@ func (obs *observations) subscribed(id string, by time.Time) []string {
 // period [from, to].
 func (b rebalanceBuilder) rebalancesFromEvents(reported []*reportedGeneration, from, to time.Time) {
 	for i, t := range reported {
-		if i == 0 || !from.IsZero() && !t.at.Before(from) && !t.at.After(to) {
+		isPolled := !from.IsZero() && !t.at.Before(from) && !t.at.After(to)
+		if i == 0 || isPolled {
 			continue
 		}
 		before := reported[i-1]
@@ -194,7 +195,8 @@ func (b rebalanceBuilder) annotateFromEvents(reported []*reportedGeneration) {
 			continue
 		}
 		t := reported[i]
-		r.causes, r.allJoined = t.causes, cmp.Or(t.elected, t.at)
+		r.causes = t.causes
+		r.allJoined = cmp.Or(t.elected, t.at)
 		if r.after.Generation == nil {
 			r.after.Generation = &t.generation
 		}
@@ -209,7 +211,9 @@ func (b rebalanceBuilder) annotateFromEvents(reported []*reportedGeneration) {
 			continue
 		}
 		ended := cmp.Or(t.elected, t.at)
-		r.waitedSince, r.waited, r.waitSource = first, max(0, ended.Sub(first)), SourceMember
+		r.waitedSince = first
+		r.waited = max(0, ended.Sub(first))
+		r.waitSource = SourceMember
 		r.waitedForAbsent = ended.Sub(last) >= b.limits.Slow/2
 	}
 }

@@ -121,7 +121,9 @@ func ReadMemberEvents(r io.Reader, group string, since time.Time) (heard Heard, 
 			Err   string  `json:"err"`
 		}
 		// Tolerate type mismatches: other loggers may use the same field names.
-		if err := json.Unmarshal(raw, &line); err != nil && !isTypeMismatch(err) || time.Time(line.Time).IsZero() {
+		err = json.Unmarshal(raw, &line)
+		isMalformed := err != nil && !isTypeMismatch(err)
+		if isMalformed || time.Time(line.Time).IsZero() {
 			heard.Skipped++
 			continue
 		}

@@ -22,7 +22,10 @@ func (h *history) whyNotIdle(m watch.Member, r *rebalance, last time.Time, silen
 	var waited, expected float64
 	for _, topic := range m.Assigned {
 		for _, p := range topic.Partitions {
-			was, before, after, repeated := -1, 0, 0, 0
+			was := -1
+			before := 0
+			after := 0
+			repeated := 0
 			all := h.commits[partition{topic.Topic, p}]
 			for i := firstFrom(all, since.Add(1)); i < len(all) && all[i].At.Before(r.at); i++ {
 				if was < 0 {

@@ -11,7 +11,8 @@ import (
 // loggedLeave reports whether the member logged that it left. Closing does not
 // count for a static member, which stays until its session expires.
 func (c departureClassifier) loggedLeave(d *departure) bool {
-	from, to := d.rebalance.waitedOr(d.rebalance.at).Add(-2*time.Minute), d.rebalance.at.Add(2*time.Minute)
+	from := d.rebalance.waitedOr(d.rebalance.at).Add(-2 * time.Minute)
+	to := d.rebalance.at.Add(2 * time.Minute)
 	said := c.firstEvent(d.member, from, to, "left")
 	if said == nil && d.member.Instance == nil {
 		said = c.firstEvent(d.member, from, to, "closed")

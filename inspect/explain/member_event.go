@@ -97,6 +97,11 @@ func (s *MemberEvent) isWarning() bool {
 	return strings.HasPrefix(level, "warn") || strings.HasPrefix(level, "error")
 }
 
+// isLoss reports whether an error put the member out of the group.
+func (s *MemberEvent) isLoss() bool {
+	return s.Error != "" && (s.Kind == "lost" || s.Kind == "fenced")
+}
+
 // isAnalyzed reports whether a detector uses the event.
 func (s *MemberEvent) isAnalyzed() bool {
 	return membershipKinds[s.Kind] || s.isAboutPartition() || hasMembershipError(s.Error)
@@ -150,10 +155,14 @@ func nameIn(id string) string {
 	if len(id) <= uuid {
 		return ""
 	}
-	name, rest := id[:len(id)-uuid], id[len(id)-uuid:]
+	name := id[:len(id)-uuid]
+	rest := id[len(id)-uuid:]
 	for i, c := range rest {
-		dash := i == 0 || i == 9 || i == 14 || i == 19 || i == 24
-		if dash != (c == '-') || !dash && !strings.ContainsRune("0123456789abcdefABCDEF", c) {
+		allowed := "0123456789abcdefABCDEF"
+		if i == 0 || i == 9 || i == 14 || i == 19 || i == 24 {
+			allowed = "-"
+		}
+		if !strings.ContainsRune(allowed, c) {
 			return ""
 		}
 	}

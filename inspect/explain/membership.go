@@ -41,10 +41,11 @@ func (b timelineBuilder) states() []state {
 		open = b.waits[n-1].from
 	}
 	for _, o := range b.all {
+		isInOpenRebalance := o.Look != nil && o.Look.Type == "classic" && !open.IsZero() && !o.At.Before(open)
 		switch {
 		case o.Record != nil:
 			all = append(all, state{at: o.At, members: o.Record.Members, isNew: o.Record.Generation == 1})
-		case o.Look != nil && (!b.isLogged || !open.IsZero() && !o.At.Before(open) && o.Look.Type == "classic"):
+		case o.Look != nil && (!b.isLogged || isInOpenRebalance):
 			all = append(all, state{at: o.At, members: o.Look.Members})
 		case o.Absent && !b.isLogged:
 			all = append(all, state{at: o.At})
@@ -54,7 +55,8 @@ func (b timelineBuilder) states() []state {
 	had := map[string][]watch.TopicPartitions{}
 	for i := range all {
 		s := &all[i]
-		s.isNew = s.isNew || i > 0 && len(all[i-1].members) == 0
+		followsEmpty := i > 0 && len(all[i-1].members) == 0
+		s.isNew = s.isNew || followsEmpty
 		s.members = slices.Clone(s.members)
 		has := make(map[string][]watch.TopicPartitions, len(s.members))
 		for j := range s.members {
@@ -98,9 +100,11 @@ func (b timelineBuilder) memberships(states []state, end time.Time) []*membershi
 			l := open[m.ID]
 			if l == nil {
 				l = &membership{Span: Span{From: s.at}, member: m, joined: i > 0 || s.isNew}
-				open[m.ID], all = l, append(all, l)
+				open[m.ID] = l
+				all = append(all, l)
 				if w := waits[m.ID]; w != nil && l.joined && w.From.Before(s.at) {
-					l.From, l.had = w.From, []Had{{Span: Span{From: w.From}, Member: m.ID, Partitions: []watch.TopicPartitions{}}}
+					l.From = w.From
+					l.had = []Had{{Span: Span{From: w.From}, Member: m.ID, Partitions: []watch.TopicPartitions{}}}
 				}
 				delete(waits, m.ID)
 			}

@@ -125,7 +125,8 @@ func (f outcomes) count() tally {
 				if one.away() > restartWithin {
 					continue
 				}
-				if n.soon++; one.how == howUnknown {
+				n.soon++
+				if one.how == howUnknown {
 					n.unseen++
 				}
 				switch {
@@ -208,7 +209,8 @@ func summarize(h *history, f outcomes, v *finding) {
 	default:
 		v.Says = fmt.Sprintf("The group rebalanced %s: %s.", times(v.Explains), strings.Join(parts, "; "))
 	}
-	if h.unobservedWaits() > 0 || n.gone > 0 && n.left < restartWithin {
+	mayStillReturn := n.gone > 0 && n.left < restartWithin
+	if h.unobservedWaits() > 0 || mayStillReturn {
 		v.Sure = Likely
 	}
 	switch {

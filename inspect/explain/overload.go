@@ -115,7 +115,8 @@ func detectGrowingLag(h *history) []*finding {
 		if third[len(third)-1].Lag.Committed <= h.lags[max(i*n/3-1, 0)].Lag.Committed {
 			return nil
 		}
-		least[i], most[i] = slices.MinFunc(third, byLag).Lag.Lag, slices.MaxFunc(third, byLag).Lag.Lag
+		least[i] = slices.MinFunc(third, byLag).Lag.Lag
+		most[i] = slices.MaxFunc(third, byLag).Lag.Lag
 	}
 	span := last.At.Sub(first.At)
 	consumed := last.Lag.Committed - first.Lag.Committed
@@ -142,7 +143,9 @@ func addLag(h *history, v *finding) {
 	}
 	first, last := h.lags[0], h.lags[n-1]
 	v.quote(last.At, last.Source, fmt.Sprintf("its lag is %d", last.Lag.Lag))
-	growth, span, least := lagGrowth(h), last.At.Sub(first.At), slices.MinFunc(h.lags, byLag).Lag.Lag
+	growth := lagGrowth(h)
+	span := last.At.Sub(first.At)
+	least := slices.MinFunc(h.lags, byLag).Lag.Lag
 	arrived := growth + last.Lag.Committed - first.Lag.Committed
 	// Without a backlog, the lag consists of transaction markers.
 	isStanding := len(h.backlogs) > 0 && least >= minLagGrowth && float64(least)*span.Seconds() >= float64(arrived)*standingLag.Seconds()

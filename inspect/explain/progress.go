@@ -45,7 +45,8 @@ func (b *Backlog) name() string { return fmt.Sprintf("%s-%d", b.Topic, b.Partiti
 // detectStalls returns the findings for backlogs whose committed offset does not move.
 func detectStalls(h *history) []*finding {
 	var blocked, stalled []Observation
-	advanced, reset := selfAssigned(h), lastReset(h)
+	advanced := selfAssigned(h)
+	reset := lastReset(h)
 	for _, o := range h.backlogs {
 		b := o.Backlog
 		switch {
@@ -78,7 +79,8 @@ func detectStalls(h *history) []*finding {
 func stallFinding(h *history, cause Cause, backlogs []Observation) (*finding, *Backlog) {
 	v := find(cause, Possible, "")
 	slices.SortStableFunc(backlogs, func(a, b Observation) int { return cmp.Compare(b.Backlog.Waited, a.Backlog.Waited) })
-	worst, members := backlogs[0].Backlog, map[string]watch.MemberRef{}
+	worst := backlogs[0].Backlog
+	members := map[string]watch.MemberRef{}
 	for _, o := range backlogs {
 		b := o.Backlog
 		if v.Sure == Possible && isStalled(h, o) && !b.Unconfirmed {
@@ -89,7 +91,8 @@ func stallFinding(h *history, cause Cause, backlogs []Observation) (*finding, *B
 			position = fmt.Sprintf("is committed at offset %d", *b.Committed)
 		}
 		if b.Owner != nil {
-			members[b.Owner.ID], owner = *b.Owner, "its owner is "+named(*b.Owner)
+			members[b.Owner.ID] = *b.Owner
+			owner = "its owner is " + named(*b.Owner)
 		}
 		v.quote(o.At, o.Source, fmt.Sprintf("%s %s, with a lag of %d; %s", b.name(), position, b.Lag, owner))
 	}
@@ -162,8 +165,9 @@ func selfAssigned(h *history) time.Time {
 	var advances []time.Time
 	for _, all := range h.commits {
 		for i, o := range all {
+			isHigher := i > 0 && o.Commit.Offset > all[i-1].Commit.Offset
 			// A poll reports only changes.
-			if o.At.After(emptied) && (o.Source == SourcePoll || i > 0 && o.Commit.Offset > all[i-1].Commit.Offset) {
+			if o.At.After(emptied) && (o.Source == SourcePoll || isHigher) {
 				advances = append(advances, o.At)
 			}
 		}
@@ -184,7 +188,10 @@ func selfAssigned(h *history) time.Time {
 func withProgress(h *history, ordinary *finding, all []*finding) []*finding {
 	if v := ordinary; v.Cause == Empty {
 		if at := selfAssigned(h); !at.IsZero() {
-			v.Cause, v.Sure, v.Do, v.Members = Fine, Likely, doNothing, nil
+			v.Cause = Fine
+			v.Sure = Likely
+			v.Do = doNothing
+			v.Members = nil
 			v.Says = "The group has no members, but its offsets keep advancing: its consumers assign partitions themselves, as Flink does."
 			v.quote(at, h.commitSource(), "the last commit that advanced an offset")
 			slices.SortStableFunc(all, func(a, b *finding) int { return cmp.Compare(a.Sure.rank(), b.Sure.rank()) }) // Empty was Certain

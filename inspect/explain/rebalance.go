@@ -157,7 +157,8 @@ func (b rebalanceBuilder) rebalancesFromLog() {
 		}
 		before, beforeAt := last, lastAt
 		last, lastAt = &now, o.At
-		if before == nil || *before.Generation == record.Generation && sameMembers(*before, now) {
+		isRepeat := before != nil && *before.Generation == record.Generation && sameMembers(*before, now)
+		if before == nil || isRepeat {
 			continue
 		}
 		if *before.Generation == record.Generation && replacedInPlace(*before, now) {
@@ -176,7 +177,9 @@ func (b rebalanceBuilder) rebalancesFromLog() {
 	for _, w := range b.waits {
 		for _, r := range b.rebalances {
 			if !r.at.Before(w.from) && (r.waitedSince.IsZero() && r.at.Sub(w.to) < 2*time.Second) {
-				r.waited, r.waitedSince, r.waitSource = w.preparing(), w.from, SourcePoll
+				r.waited = w.preparing()
+				r.waitedSince = w.from
+				r.waitSource = SourcePoll
 				break
 			}
 		}
@@ -272,7 +275,10 @@ func (b rebalanceBuilder) rebalancesFromPolls() {
 			}
 			for _, w := range b.waits {
 				if w.over && w.after == o.Look {
-					r.waited, r.waitedSince, r.assignTime, r.failed = w.preparing(), w.from, w.completing(), w.failedSyncs() > 0 || w.assignorFails()
+					r.waited = w.preparing()
+					r.waitedSince = w.from
+					r.assignTime = w.completing()
+					r.failed = w.failedSyncs() > 0 || w.assignorFails()
 					r.waitSource = SourcePoll
 				}
 			}

@@ -67,7 +67,8 @@ func laggingMembers(h *history) []*stall {
 			}
 			u.last = o.At
 			if u.revokingSince.IsZero() {
-				if u.revoking = without(before, m.Owned); len(u.revoking) > 0 {
+				u.revoking = without(before, m.Owned)
+				if len(u.revoking) > 0 {
 					u.revokingSince = o.At
 				}
 			}
@@ -131,7 +132,8 @@ func detectSlowReconciliation(h *history, departures []*departure) []*finding {
 	if last := h.polls[len(h.polls)-1]; last.Look.Settled() {
 		v.Do = unlessOften(waits >= minRepeats, "such slow batches are rare", v.Do)
 	}
-	v.Members, v.Prolongs = sortedRefs(involved), len(prolonged)
+	v.Members = sortedRefs(involved)
+	v.Prolongs = len(prolonged)
 	v.Says = fmt.Sprintf("The group waited up to %s for %s to revoke partitions, %s.", about.Duration(longest), describeMembers(v.Members), times(waits))
 	return []*finding{v}
 }

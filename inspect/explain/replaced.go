@@ -31,7 +31,8 @@ func detectReplacements(h *history, departures []*departure) *finding {
 		return nil
 	}
 	// An autoscaler also adds and removes members, but rarely in equal numbers.
-	first, last := pairs[0].rebalance.at.Add(-replacedWithin), pairs[len(pairs)-1].rebalance.at.Add(replacedWithin)
+	first := pairs[0].rebalance.at.Add(-replacedWithin)
+	last := pairs[len(pairs)-1].rebalance.at.Add(replacedWithin)
 	joined, left := 0, 0
 	for _, r := range h.rebalances {
 		if !r.at.Before(first) && !r.at.After(last) {
@@ -73,7 +74,8 @@ func replacements(h *history, departures []*departure) []replacement {
 	var pairs []replacement
 	taken := map[string]bool{}
 	for _, d := range departures {
-		if d.rebalance.by != nil || d.returned != nil || d.how == howReplaced || d.began != nil && d.rebalance.at.Sub(d.began.at) <= replacedWithin {
+		isShortLived := d.began != nil && d.rebalance.at.Sub(d.began.at) <= replacedWithin
+		if d.rebalance.by != nil || d.returned != nil || d.how == howReplaced || isShortLived {
 			continue
 		}
 		for _, r := range h.rebalances {

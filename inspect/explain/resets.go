@@ -35,7 +35,9 @@ func lastReset(h *history) time.Time {
 		return len(members) == 0 || slices.ContainsFunc(members, func(m watch.Member) bool { return m.Resetting })
 	}
 	for _, o := range slices.Backward(h.all) {
-		if o.Record != nil && allows(o.Record.Members) || o.Look != nil && allows(o.Look.Members) {
+		recordAllows := o.Record != nil && allows(o.Record.Members)
+		pollAllows := o.Look != nil && allows(o.Look.Members)
+		if recordAllows || pollAllows {
 			return o.At
 		}
 	}

@@ -88,7 +88,8 @@ func returned(all []*departure) []*departure {
 // explanation. Twice could be two deployments, and a few times a day a sleeping
 // laptop.
 func isOften(n int, apart time.Duration) bool {
-	return n >= minRepeats && apart <= betweenCrashes || n > maxOrdinary
+	repeatsQuickly := n >= minRepeats && apart <= betweenCrashes
+	return repeatsQuickly || n > maxOrdinary
 }
 
 // mayBeRestart reports whether a departure is consistent with a restart: there
@@ -126,21 +127,27 @@ func detectRollingRestarts(h *history, departures []*departure, loops [][]*depar
 		inLoop[d] = true
 	}
 	deployments := deploymentsIn(slices.DeleteFunc(slices.Clone(departures), func(d *departure) bool {
-		isSoonBack := d.successor != nil || d.returned != nil && d.returned.at.Sub(d.rebalance.at) <= restartWithin
-		return inLoop[d] || d.rebalance.by != nil || d.member.Instance != nil || !isSoonBack || !d.mayBeRestart() && !d.mayBeKilled()
+		returnedSoon := d.returned != nil && d.returned.at.Sub(d.rebalance.at) <= restartWithin
+		isSoonBack := d.successor != nil || returnedSoon
+		isFailure := !d.mayBeRestart() && !d.mayBeKilled()
+		return inLoop[d] || d.rebalance.by != nil || d.member.Instance != nil || !isSoonBack || isFailure
 	}))
 	if len(deployments) == 0 {
 		return nil
 	}
 	v := find(RollingRestart, Likely, h.advise(doBeStatic))
 	members := map[string]watch.MemberRef{}
-	most, longest, killed, all := 0, "", 0, 0
+	most := 0
+	longest := ""
+	killed := 0
+	all := 0
 	for _, deployment := range deployments {
 		var at []time.Time
 		for _, d := range deployment {
 			members[d.member.ID] = d.member.MemberRef
 			at = append(at, d.rebalance.at)
-			if all++; d.mayBeKilled() {
+			all++
+			if d.mayBeKilled() {
 				killed++
 				v.Evidence = append(v.Evidence, d.why...)
 			}
@@ -155,7 +162,8 @@ func detectRollingRestarts(h *history, departures []*departure, loops [][]*depar
 			v.claim(d.rebalance, d.returned, d.successor)
 		}
 		if len(deployment) > most {
-			most, longest = len(deployment), within(at)
+			most = len(deployment)
+			longest = within(at)
 		}
 	}
 	v.Members = sortedRefs(members)
@@ -186,7 +194,8 @@ func deploymentsIn(departures []*departure) [][]*departure {
 		if n > 0 {
 			last := all[n-1]
 			isSoon := d.rebalance.at.Sub(last[len(last)-1].rebalance.at) <= restartWithin
-			isNew := joined[d.member.ID] || d.began != nil && !d.began.at.Before(last[0].rebalance.at)
+			joinedInDeployment := d.began != nil && !d.began.at.Before(last[0].rebalance.at)
+			isNew := joined[d.member.ID] || joinedInDeployment
 			if isSoon && !isNew {
 				all[n-1] = append(last, d)
 				joined[d.next] = true
@@ -204,7 +213,8 @@ func deploymentsIn(departures []*departure) [][]*departure {
 func detectCrashLoops(h *history, loops [][]*departure) []*finding {
 	var open [][]*departure
 	for _, all := range loops {
-		if all = slices.DeleteFunc(slices.Clone(all), func(d *departure) bool { return d.rebalance.by != nil }); len(all) > 0 {
+		all = slices.DeleteFunc(slices.Clone(all), func(d *departure) bool { return d.rebalance.by != nil })
+		if len(all) > 0 {
 			open = append(open, all)
 		}
 	}
@@ -219,7 +229,8 @@ func detectCrashLoops(h *history, loops [][]*departure) []*finding {
 	var clients []watch.MemberRef
 	most := 0
 	for _, all := range open {
-		clients, most = append(clients, all[0].member.MemberRef), max(most, len(all))
+		clients = append(clients, all[0].member.MemberRef)
+		most = max(most, len(all))
 	}
 	v.Says = fmt.Sprintf("%s repeatedly leave the group and come back, each up to %s.", many(len(clients), "client"), times(most))
 	v.Do += " If that began with a deployment, roll it back."

@@ -65,11 +65,13 @@ func detectSlowRejoins(h *history, departures []*departure) []*finding {
 		findLateMember(h, open, involved, v)
 	}
 	if waits == 0 {
-		if waits = slowByCommits(h, involved, v, &longest); waits == 0 {
+		waits = slowByCommits(h, involved, v, &longest)
+		if waits == 0 {
 			return detectSlowReconciliation(h, departures)
 		}
 	}
-	v.Members, v.Do = sortedRefs(involved), h.advise(doRejoinSooner)
+	v.Members = sortedRefs(involved)
+	v.Do = h.advise(doRejoinSooner)
 	if !isDropped && h.waiting() == nil {
 		v.Do = unlessOften(waits >= minRepeats, "such slow batches are rare", v.Do)
 	}

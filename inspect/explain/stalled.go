@@ -21,13 +21,16 @@ func stalledFinding(h *history, backlogs []Observation) *finding {
 	var reported *Backlog // of the last report
 	for _, o := range backlogs {
 		if report := reportOn(h, o.Backlog); report != nil {
-			reports, reported = append(reports, report), o.Backlog
+			reports = append(reports, report)
+			reported = o.Backlog
 			v.quote(report.At, SourceMember, describeReport(h, report.Said))
 		}
 	}
 	departures := ownersGone(h, worst, backlogs[0].At)
 	if w := blockingRebalance(h, worst); w != nil && departures < 2 {
-		v.Cause, v.Sure, v.Do = StuckRebalance, Possible, h.advise(doFindHoldUp)
+		v.Cause = StuckRebalance
+		v.Sure = Possible
+		v.Do = h.advise(doFindHoldUp)
 		if w.to.Sub(w.from) >= h.limits.Slow {
 			v.Sure = Likely
 		}
@@ -78,7 +81,8 @@ func adviseOnRecord(h *history, v *finding, b *Backlog, e *MemberEvent) {
 	if o := failedAlike(h, b, e); o != nil {
 		v.Says += fmt.Sprintf(" Offset %d failed with the same error, so the records are probably not at fault.", o.Said.Offset)
 		v.quote(o.At, SourceMember, describeReport(h, o.Said))
-		if v.Do = doFixShared; o.Said.Offset < *b.Committed {
+		v.Do = doFixShared
+		if o.Said.Offset < *b.Committed {
 			v.Do += fmt.Sprintf(" If you skipped offset %d, preview restoring it from the file that the reset saved: groupctl %s (a dry run).",
 				o.Said.Offset, shell.OfGroup("reset", h.group, "--undo", "FILE", "--live"))
 		}
@@ -147,8 +151,11 @@ func reportOn(h *history, b *Backlog) *Observation {
 			failure = &events[i]
 		}
 	}
+	if failure == nil {
+		return state
+	}
 	// A partition that is blocked by something else, such as a write, is not held up by its record.
-	if failure == nil || state != nil && state.Said.Reason != "handler-failing" && (state.Said.Kind == "blocked" || state.At.After(failure.At)) {
+	if state != nil && state.Said.Reason != "handler-failing" && (state.Said.Kind == "blocked" || state.At.After(failure.At)) {
 		return state
 	}
 	return failure
@@ -225,7 +232,8 @@ func stoppedTogether(h *history, backlogs []Observation) string {
 func advancesOf(h *history, b *Backlog) (at []time.Time) {
 	all := h.commits[partition{b.Topic, b.Partition}]
 	for i, o := range all {
-		if o.Source == SourcePoll || i > 0 && o.Commit.Offset != all[i-1].Commit.Offset { // a poll reports only changes
+		differs := i > 0 && o.Commit.Offset != all[i-1].Commit.Offset
+		if o.Source == SourcePoll || differs { // a poll reports only changes
 			at = append(at, o.At)
 		}
 	}

@@ -83,7 +83,8 @@ func frequency(at []time.Time) string {
 		return times(n)
 	}
 	at = slices.CompactFunc(slices.SortedFunc(slices.Values(at), time.Time.Compare), time.Time.Equal)
-	if n = len(at); n < 2 {
+	n = len(at)
+	if n < 2 {
 		return times(n)
 	}
 	span := at[n-1].Sub(at[0])

@@ -14,7 +14,8 @@ func detectSubscriptionChanges(h *history) []*finding {
 	v := find(SubscriptionChanged, Certain, h.advise(doSubscribeAlike))
 	involved := map[string]watch.MemberRef{}
 	for _, r := range h.rebalances {
-		were, seen := byID(r.before), map[string]bool{}
+		were := byID(r.before)
+		seen := map[string]bool{}
 		for _, m := range r.after.Members {
 			was, stayed := were[m.ID]
 			if !stayed || was.Topics == nil || m.Topics == nil || slices.Equal(was.Topics, m.Topics) {
@@ -98,7 +99,9 @@ func detectPartitionChanges(h *history) []*finding {
 				continue
 			}
 			whole[topic] = size
-			if sizes := h.sizes[topic]; len(sizes) > 0 && !sizes[0].At.After(r.at) || !r.isQuiet() || mayBeWithheld {
+			sizes := h.sizes[topic]
+			isPolled := len(sizes) > 0 && !sizes[0].At.After(r.at)
+			if isPolled || !r.isQuiet() || mayBeWithheld {
 				continue // already covered, or inconclusive
 			}
 			v.Sure = Likely

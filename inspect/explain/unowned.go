@@ -102,7 +102,8 @@ func countOwned(states []state) []owned {
 	counts := make([]owned, len(states))
 	known := map[string]map[int32]bool{} // by topic
 	for i, s := range states {
-		subscribed, has := map[string]bool{}, 0
+		subscribed := map[string]bool{}
+		has := 0
 		isUnknown := len(s.members) == 0 // subscriptions are unknown
 		for _, m := range s.members {
 			isUnknown = isUnknown || m.Topics == nil

@@ -67,7 +67,8 @@ func (obs *observations) findWaits() {
 		}
 		if poll.Settled() {
 			end(poll)
-			generation, last = time.Time{}, poll
+			generation = time.Time{}
+			last = poll
 			continue
 		}
 		if open == nil {
@@ -79,7 +80,8 @@ func (obs *observations) findWaits() {
 				open.add(again, poll.State)
 			}
 		}
-		generation, last = time.Time{}, poll
+		generation = time.Time{}
+		last = poll
 		open.grow(o.At, poll)
 		open.add(o.At, poll.State)
 		for _, m := range poll.Members {
@@ -108,7 +110,8 @@ func (w *wait) grow(at time.Time, poll *watch.Group) {
 	counts := map[identity]int{}
 	for _, m := range poll.Members {
 		name := identityOf(m.MemberRef)
-		if counts[name]++; counts[name] > w.peak[name] {
+		counts[name]++
+		if counts[name] > w.peak[name] {
 			w.peak[name], grew = counts[name], true
 		}
 	}

@@ -25,6 +25,9 @@ type Elected struct {
 // sameElected reports whether two election results are equal, or either is
 // unknown.
 func sameElected(a, b *Elected) bool {
-	return a == nil || b == nil || a.Ballot == b.Ballot && equal(a.Member, b.Member) && a.HandsOver == b.HandsOver &&
+	if a == nil || b == nil {
+		return true
+	}
+	return a.Ballot == b.Ballot && equal(a.Member, b.Member) && a.HandsOver == b.HandsOver &&
 		a.Priority == b.Priority && bytes.Equal(a.Payload, b.Payload)
 }

@@ -21,7 +21,10 @@ func generationFromPolls(state *groupState, now Group, after, at time.Time) *Gen
 		return nil
 	}
 	if now.Type == typeClassic {
-		change.From, change.To, change.FromLeader, change.ToLeader = nil, nil, nil, nil
+		change.From = nil
+		change.To = nil
+		change.FromLeader = nil
+		change.ToLeader = nil
 		change.Unseen = nil
 		if a, b := joinedWith(before), joinedWith(now); a != nil && b != nil && *b > *a {
 			unseen := *b - *a - 1

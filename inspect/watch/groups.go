@@ -157,7 +157,9 @@ func (d *Differ) hold(now Group, appeared bool, look GroupsLook) bool {
 	if look.At.Sub(held.since) >= logDelay {
 		return false
 	}
-	held.group, held.at, held.respondedAt = now, look.At, look.Answered
+	held.group = now
+	held.at = look.At
+	held.respondedAt = look.Answered
 	held.appeared = held.appeared || appeared
 	return true
 }
@@ -188,7 +190,8 @@ func (f *newGroups) events(at time.Time) []Event {
 func newGroupState(now Group, at time.Time) *groupState {
 	state := &groupState{seen: now, reported: now, at: at, settledAt: at}
 	if !now.Settled() {
-		state.settledAt, state.unsettledAt = time.Time{}, at
+		state.settledAt = time.Time{}
+		state.unsettledAt = at
 	}
 	return state
 }
@@ -234,7 +237,9 @@ func (d *Differ) groupEvents(state *groupState, now Group, look GroupsLook) []Ev
 		state.respondedAt = look.Answered
 		if now.Type == typeClassic && d.isLogged(now) {
 			// The group was absent, so all of its records are new.
-			state.reported, state.awaitsTombstone, state.followsLog = Group{}, awaitsTombstone, true
+			state.reported = Group{}
+			state.awaitsTombstone = awaitsTombstone
+			state.followsLog = true
 			return []Event{appeared(now, after, at)}
 		}
 		return []Event{appearedWith(now, after, at)}
@@ -254,7 +259,9 @@ func (d *Differ) groupEvents(state *groupState, now Group, look GroupsLook) []Ev
 	if now.OffsetsPartition == nil {
 		now.OffsetsPartition = before.OffsetsPartition
 	}
-	state.seen, state.at, state.respondedAt = now, at, look.Answered
+	state.seen = now
+	state.at = at
+	state.respondedAt = look.Answered
 	var events []Event
 	members := len(now.Members)
 	if before.Type != now.Type {
@@ -275,9 +282,11 @@ func (d *Differ) groupEvents(state *groupState, now Group, look GroupsLook) []Ev
 		return events
 	}
 	if change := generationFromPolls(state, now, after, at); change != nil && state.pending == nil {
-		state.pending, state.emptyReads = &Event{Kind: KindGeneration, At: at, After: after, Generation: change}, 0
+		state.pending = &Event{Kind: KindGeneration, At: at, After: after, Generation: change}
+		state.emptyReads = 0
 	}
-	if state.settledAt, state.unsettledAt = at, (time.Time{}); !d.waitsForLog(state, look) {
+	state.settledAt, state.unsettledAt = at, time.Time{}
+	if !d.waitsForLog(state, look) {
 		events = append(events, state.reportFromPolls()...)
 	}
 	return events
@@ -308,11 +317,18 @@ func (s *groupState) reportFromPolls() []Event {
 		// Include the changes since the event became pending.
 		moved := changeOf(s.reported, s.seen, SourcePoll)
 		g := event.Generation
-		g.Joined, g.Left, g.Moved, g.Members, g.Assignor, g.ToElected = moved.Joined, moved.Left, moved.Moved, moved.Members, moved.Assignor, moved.ToElected
+		g.Joined = moved.Joined
+		g.Left = moved.Left
+		g.Moved = moved.Moved
+		g.Members = moved.Members
+		g.Assignor = moved.Assignor
+		g.ToElected = moved.ToElected
 		g.Revoked = moved.Revoked
 		s.attributeToLoad(g, s.reported, s.seen)
 	}
-	s.reported, s.pending, s.emptyReads = s.seen, nil, 0
+	s.reported = s.seen
+	s.pending = nil
+	s.emptyReads = 0
 	if event == nil {
 		return nil
 	}
@@ -322,7 +338,9 @@ func (s *groupState) reportFromPolls() []Event {
 // usePolls switches a group's events to polling, which has no classic
 // generation or leader.
 func (s *groupState) usePolls() {
-	s.followsLog, s.tombstoned, s.awaitsTombstone = false, false, time.Time{}
+	s.followsLog = false
+	s.tombstoned = false
+	s.awaitsTombstone = time.Time{}
 	if s.reported.Type == typeClassic {
 		s.reported.Generation, s.reported.Leader = nil, nil
 	}

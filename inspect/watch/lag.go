@@ -67,7 +67,8 @@ func (o Offset) isWaiting() bool { return o.lag() > 0 && !o.CaughtUp }
 
 // update applies one poll, and returns the change to report, or nil.
 func (b *backlog) update(look OffsetsLook, o Offset, owned bool, stallAfter time.Duration) *LagChange {
-	moved, waiting := o.Committed != b.committed, o.isWaiting()
+	moved := o.Committed != b.committed
+	waiting := o.isWaiting()
 	b.committed, b.at = o.Committed, look.At
 	if moved || !waiting {
 		b.clock = progress.Clock{}
@@ -87,7 +88,8 @@ func (b *backlog) update(look OffsetsLook, o Offset, owned bool, stallAfter time
 		b.stall, b.since = change, look.At.Add(-b.clock.Waited(o.Due))
 		change.Transaction = o.Transaction
 	} else {
-		change.Owner, change.Abandoned = b.stall.Owner, waiting && !moved && b.clock.Since().IsZero()
+		change.Owner = b.stall.Owner
+		change.Abandoned = waiting && !moved && b.clock.Since().IsZero()
 		b.stall = nil
 	}
 	change.For = Millis(look.At.Sub(b.since))
@@ -95,7 +97,10 @@ func (b *backlog) update(look OffsetsLook, o Offset, owned bool, stallAfter time
 }
 
 func sameTransaction(a, b *Transaction) bool {
-	return a == nil && b == nil || a != nil && b != nil && a.Offset == b.Offset
+	if a == nil || b == nil {
+		return a == b
+	}
+	return a.Offset == b.Offset
 }
 
 // expire forgets the partitions that polls no longer show, as after their topic or offset was

@@ -251,7 +251,10 @@ type FailedLook struct {
 }
 
 func equal[T comparable](a, b *T) bool {
-	return a == nil && b == nil || a != nil && b != nil && *a == *b
+	if a == nil || b == nil {
+		return a == b
+	}
+	return *a == *b
 }
 
 func without(all, these []int32) []int32 {

@@ -65,7 +65,8 @@ func (d *Differ) Saw(part string, node *int32, of string, at time.Time) []Event 
 	if !ok {
 		return nil
 	}
-	if delete(current.failing, of); len(current.failing) > 0 {
+	delete(current.failing, of)
+	if len(current.failing) > 0 {
 		return nil
 	}
 	if !current.reported {

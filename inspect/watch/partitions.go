@@ -38,7 +38,9 @@ func stateOf(p Partition) partitionState {
 func (s *partitionState) partition(topic string, id [16]byte) Partition {
 	p := Partition{Topic: topic, TopicID: id, Partition: s.number, Leader: s.leader, LeaderEpoch: s.epoch, Replicas: s.replicas, ISR: s.isr}
 	if o := s.outOfSync; o != nil {
-		p.ELR, p.LastKnownELR, p.Offline = o.elr, o.lastKnownELR, o.offline
+		p.ELR = o.elr
+		p.LastKnownELR = o.lastKnownELR
+		p.Offline = o.offline
 	}
 	return p
 }
@@ -78,7 +80,9 @@ func (d *Differ) Partitions(look PartitionsLook) []Event {
 	if first {
 		d.topics = map[string]*topicState{}
 	}
-	wereLive, wereAt, at := d.brokers, d.addresses, d.partitionsAt
+	wereLive := d.brokers
+	wereAt := d.addresses
+	at := d.partitionsAt
 	d.brokers = slices.Sorted(slices.Values(look.Brokers))
 	d.addresses = maps.Clone(look.Addresses)
 	d.partitionsAt = look.At
@@ -269,7 +273,8 @@ func (d *Differ) partitionEvents(before, now Partition, wereLive []int32, after,
 			events = append(events, d.coordinatorEvents(change, after, at)...)
 		}
 	}
-	if !d.watches(now.Topic) || slices.Equal(before.ISR, now.ISR) && slices.Equal(before.Replicas, now.Replicas) {
+	sameReplicas := slices.Equal(before.ISR, now.ISR) && slices.Equal(before.Replicas, now.Replicas)
+	if !d.watches(now.Topic) || sameReplicas {
 		return events
 	}
 	change := &ISRChange{

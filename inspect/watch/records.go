@@ -72,8 +72,10 @@ func (d *Differ) release(look RecordsLook, touched map[string]*GroupRecord) (eve
 		partition := *held.group.OffsetsPartition
 		lost := slices.Contains(look.Gaps, partition)
 		read := slices.Contains(look.Partitions, partition) && !held.respondedAt.IsZero() && !held.respondedAt.After(look.At)
-		switch last := touched[name]; {
-		case lost || last == nil && read:
+		last := touched[name]
+		hasNoRecord := last == nil && read
+		switch {
+		case lost || hasNoRecord:
 		case last == nil:
 			continue
 		case last.Tombstone || last.Generation == 0:
@@ -81,7 +83,8 @@ func (d *Differ) release(look RecordsLook, touched map[string]*GroupRecord) (eve
 			continue
 		default:
 			was := held.group
-			held.group, held.at = groupOf(*last, was.OffsetsPartition), look.Answered
+			held.group = groupOf(*last, was.OffsetsPartition)
+			held.at = look.Answered
 			held.group.ProtocolType = was.ProtocolType
 			caughtUp[name] = true
 		}
@@ -132,7 +135,8 @@ func recordEvents(state *groupState, record GroupRecord, at time.Time) []Event {
 		// The group may have been converted rather than deleted, so keep its
 		// members.
 		state.reported.Generation, state.reported.Leader = nil, nil
-		if state.tombstoned = state.awaitsTombstone.IsZero() && !state.absent; !state.tombstoned {
+		state.tombstoned = state.awaitsTombstone.IsZero() && !state.absent
+		if !state.tombstoned {
 			state.reported = Group{OffsetsPartition: state.reported.OffsetsPartition}
 		}
 		state.awaitsTombstone = time.Time{}
@@ -157,7 +161,8 @@ func recordEvents(state *groupState, record GroupRecord, at time.Time) []Event {
 	if state.tombstoned {
 		// The group was deleted and recreated between two polls.
 		events = append(events, vanished(state.seen, after, at), appeared(now, after, at))
-		state.seen.State, state.unsettledAt = now.State, time.Time{}
+		state.seen.State = now.State
+		state.unsettledAt = time.Time{}
 		before = Group{OffsetsPartition: before.OffsetsPartition}
 	}
 	state.tombstoned = false
@@ -167,7 +172,8 @@ func recordEvents(state *groupState, record GroupRecord, at time.Time) []Event {
 		return events
 	}
 	// Polls may already have reported this state.
-	empty := len(now.Members) == 0 && (record.Generation == 0 || state.pending == nil && state.unsettledAt.IsZero())
+	isSettled := state.pending == nil && state.unsettledAt.IsZero()
+	empty := len(now.Members) == 0 && (record.Generation == 0 || isSettled)
 	if same && before.Generation == nil && (state.recordExpected || empty) {
 		state.reported, state.recordExpected = now, false
 		return events
@@ -176,16 +182,23 @@ func recordEvents(state *groupState, record GroupRecord, at time.Time) []Event {
 		events = append(events, appeared(now, after, at))
 		*state = groupState{seen: now, at: at, settledAt: state.at, followsLog: true}
 	}
-	if !replacedOnly(change) || change.From == nil && !state.unsettledAt.IsZero() {
+	wasRebalancing := change.From == nil && !state.unsettledAt.IsZero()
+	if !replacedOnly(change) || wasRebalancing {
 		change.NotStable = notStableByRecord(state, record, at)
 	}
 	state.attributeToLoad(change, before, now)
-	state.reported, state.seen.Generation, state.seen.Leader, state.seen.State = now, now.Generation, now.Leader, now.State
-	if state.settledAt = at; state.pending == nil {
+	state.reported = now
+	state.seen.Generation = now.Generation
+	state.seen.Leader = now.Leader
+	state.seen.State = now.State
+	state.settledAt = at
+	if state.pending == nil {
 		// With a pending event, unsettledAt already belongs to the next rebalance.
 		state.unsettledAt = time.Time{}
 	}
-	state.pending, state.emptyReads, state.recordExpected = nil, 0, false
+	state.pending = nil
+	state.emptyReads = 0
+	state.recordExpected = false
 	return append(events, Event{Kind: KindGeneration, At: at, After: after, Generation: change})
 }
 

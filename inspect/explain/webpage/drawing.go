@@ -151,7 +151,9 @@ func (d *drawing) drawUnowned(t *explain.Timeline, s scale) {
 			all += u.To.Sub(u.From)
 		}
 	}
-	d.Unowned, d.Sizes, d.Still = shade.String(), sizes.String(), still.String()
+	d.Unowned = shade.String()
+	d.Sizes = sizes.String()
+	d.Still = still.String()
 	switch {
 	case most == 0:
 		d.Without = "none observed"

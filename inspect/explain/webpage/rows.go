@@ -130,7 +130,9 @@ func (r *row) draw(s scale) {
 			r.Counts = append(r.Counts, label{percent(from), text})
 		}
 	}
-	r.Held, r.Idle, r.Splits = held.String(), idle.String(), splits.String()
+	r.Held = held.String()
+	r.Idle = idle.String()
+	r.Splits = splits.String()
 	for _, e := range r.client.Events {
 		switch e.Kind {
 		case explain.ClientSilent:
@@ -165,10 +167,13 @@ func (r *row) describe(t *explain.Timeline) {
 		var longest time.Duration
 		for _, e := range r.client.Events {
 			if e.Kind == kind {
-				n, last, longest = n+1, e, max(longest, e.To.Sub(e.From))
+				n = n + 1
+				last = e
+				longest = max(longest, e.To.Sub(e.From))
 			}
 		}
-		if n == 0 || kind == explain.ClientJoined && len(notes) > 0 {
+		isRedundant := kind == explain.ClientJoined && len(notes) > 0
+		if n == 0 || isRedundant {
 			continue
 		}
 		text := verbPhrase(kind, 1) + " " + times(n)
@@ -186,7 +191,8 @@ func (r *row) describe(t *explain.Timeline) {
 		for _, e := range r.client.Events {
 			if isEnd(e.Kind) {
 				there = "back, "
-				isGone = isGone || !e.From.Before(last.To) || e.Kind == explain.ClientDropped && !e.To.Before(last.To)
+				isEvictedAtEnd := e.Kind == explain.ClientDropped && !e.To.Before(last.To)
+				isGone = isGone || !e.From.Before(last.To) || isEvictedAtEnd
 			}
 		}
 		switch {
@@ -317,7 +323,8 @@ func groupsOf(all []row) []rows {
 	for _, r := range all {
 		by[r.severity] = append(by[r.severity], r)
 	}
-	shown, more := by[troubled], []row(nil)
+	shown := by[troubled]
+	more := []row(nil)
 	if len(shown) > maxShown+2 {
 		shown, more = shown[:maxShown], shown[maxShown:]
 	}

@@ -143,7 +143,8 @@ var steps = []time.Duration{
 // ticks returns labels at least apart units from each other: at the start of
 // each part if there is room, and otherwise at round times.
 func (s scale) ticks(apart float64) []tick {
-	from, to := s.parts[0].From, s.parts[len(s.parts)-1].To
+	from := s.parts[0].From
+	to := s.parts[len(s.parts)-1].To
 	layout := time.TimeOnly
 	if from.YearDay() != to.YearDay() || to.Sub(from) >= 24*time.Hour {
 		layout, apart = "2 Jan 15:04", apart*1.3

@@ -68,9 +68,10 @@ func newView(c Content) view {
 		}
 	}
 	for _, d := range c.Verdicts {
+		mayBeHarmless := d.Cause != explain.Empty && strings.HasPrefix(d.Do, "Nothing")
 		one := verdict{
 			Name: sentence(strings.ReplaceAll(string(d.Cause), "-", " ")), Sure: string(d.Sure), Shares: shares(d, c.Rebalances),
-			Says: visible(d.Says), Do: visible(d.Do), IsFine: d.Cause == explain.Fine || d.Cause != explain.Empty && strings.HasPrefix(d.Do, "Nothing"),
+			Says: visible(d.Says), Do: visible(d.Do), IsFine: d.Cause == explain.Fine || mayBeHarmless,
 		}
 		for _, e := range d.Evidence {
 			one.Evidence = append(one.Evidence, line{clock(e.At, from, to), visible(e.Text)})

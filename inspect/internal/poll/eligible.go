@@ -131,7 +131,8 @@ func (e *elrReader) fetch(ctx context.Context, node int32, wanted map[rpc.Partit
 			if errors.Is(err, kerr.UnsupportedVersion) {
 				e.unsupportedAt = &node
 			} else {
-				e.failing, e.due = true, time.Now().Add(elrBackoff)
+				e.failing = true
+				e.due = time.Now().Add(elrBackoff)
 				e.failed(ctx, subject{part: partELR}, began, p)
 			}
 			break
@@ -148,17 +149,21 @@ func (e *elrReader) fetch(ctx context.Context, node int32, wanted map[rpc.Partit
 			for _, p := range topic.Partitions {
 				name := rpc.PartitionID{Topic: *topic.Topic, Partition: p.Partition}
 				want, ok := wanted[name]
-				if !ok || passed[name] && name != first || p.ErrorCode != 0 || p.LeaderEpoch < 0 {
+				isRepeat := passed[name] && name != first
+				if !ok || isRepeat || p.ErrorCode != 0 || p.LeaderEpoch < 0 {
 					continue
 				}
 				passed[name] = true
-				want.Leader, want.LeaderEpoch, want.ISR = wire.Known(p.LeaderID), wire.Known(p.LeaderEpoch), p.ISR
+				want.Leader = wire.Known(p.LeaderID)
+				want.LeaderEpoch = wire.Known(p.LeaderEpoch)
+				want.ISR = p.ISR
 				want.ELR, want.LastKnownELR = wire.EmptyIfNil(p.EligibleLeaderReplicas), wire.EmptyIfNil(p.LastKnownELR)
 				found = append(found, want)
 			}
 		}
 		names = slices.DeleteFunc(names, func(name rpc.PartitionID) bool { return passed[name] })
-		if e.next = (rpc.PartitionID{}); len(names) > 0 {
+		e.next = rpc.PartitionID{}
+		if len(names) > 0 {
 			e.next = names[0]
 		}
 	}

@@ -143,7 +143,8 @@ func (c *coordinatorWatch) run(ctx context.Context) {
 		}
 		// The differ reports a group only after its log has been read.
 		read := c.log.poll(ctx, interval > 0)
-		if interval = 0; read && !c.isProbing() {
+		interval = 0
+		if read && !c.isProbing() {
 			interval = describeInterval
 		}
 		if !rpc.Sleep(ctx, time.Until(began.Add(pollInterval))) {
@@ -293,7 +294,10 @@ func (c *coordinatorWatch) confirmType(name, groupType string, snapshot *watch.G
 	if known == nil {
 		return // not requested
 	}
-	known.groupType, known.tried, known.rejections, known.hidden = groupType, 0, 0, false
+	known.groupType = groupType
+	known.tried = 0
+	known.rejections = 0
+	known.hidden = false
 	known.topics = topicsOfMembers(group.Members)
 	if group.Settled() {
 		known.assigned = Assigned(group.Members)
@@ -321,7 +325,8 @@ func (c *coordinatorWatch) ruleOutType(name, groupType string, snapshot *watch.G
 		known.groupType, known.tried = "", 0
 		return
 	}
-	if known.tried++; known.tried%len(rpc.GroupTypes()) != 0 {
+	known.tried++
+	if known.tried%len(rpc.GroupTypes()) != 0 {
 		return
 	}
 	snapshot.Absent = append(snapshot.Absent, name)

@@ -18,7 +18,8 @@ type healthyTopics struct {
 
 // unchanged records a response, and returns the healthy topics that it repeats.
 func (h *healthyTopics) unchanged(resp *kmsg.MetadataResponse) map[string]bool {
-	before, same := h.sums, map[string]bool{}
+	before := h.sums
+	same := map[string]bool{}
 	h.sums = make(map[string]uint64, len(before))
 	for _, topic := range resp.Topics {
 		if sum, healthy := h.sum(topic); healthy {

@@ -103,7 +103,8 @@ func (l *logTail) hidden() error {
 		return nil
 	}
 	for name, group := range l.names {
-		if l.coordinatorOf(name, group) != l.node || group.groupType != wire.TypeClassic && group.groupType != "" {
+		isOtherType := group.groupType != wire.TypeClassic && group.groupType != ""
+		if l.coordinatorOf(name, group) != l.node || isOtherType {
 			continue
 		}
 		if l.layout.offsetsHidden {

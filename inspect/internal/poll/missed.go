@@ -37,7 +37,8 @@ func (r *Recorder) miss(part recordedPart, p problem.Problem) {
 		r.missed[part] = m
 	}
 	m.n++
-	m.last, m.problem = time.Now(), p
+	m.last = time.Now()
+	m.problem = p
 }
 
 // Warnings describes the gaps in the recording. If every poll of the group failed, that is reported
@@ -46,7 +47,8 @@ func (r *Recorder) Warnings() []problem.Problem {
 	var all []problem.Problem
 	for _, part := range []recordedPart{recordedGroup, recordedCommits, recordedTopics} {
 		m := r.missed[part]
-		if m == nil || part == recordedGroup && m.n == r.polls {
+		neverDescribed := m != nil && part == recordedGroup && m.n == r.polls
+		if m == nil || neverDescribed {
 			continue
 		}
 		p := m.problem

@@ -27,7 +27,9 @@ func (w *watcher) watchOffsets(ctx context.Context) {
 	if !w.awaitLayout(ctx) {
 		return
 	}
-	failing, unauthorized, stuckSoFar := map[int32]bool{}, map[string]bool{}, stuckOffsets{}
+	failing := map[int32]bool{}
+	unauthorized := map[string]bool{}
+	stuckSoFar := stuckOffsets{}
 	offsetsInterval := min(maxOffsetsInterval, max(w.stallAfter()/3, pollInterval))
 	for began := time.Now(); rpc.Sleep(ctx, time.Until(began)); began = began.Add(offsetsInterval) {
 		known, _ := w.layoutNow()
@@ -237,7 +239,8 @@ func (l *lagPoll) readEnds(ctx context.Context, known layout) highWatermarks {
 func (l *lagPoll) report(ctx context.Context, at time.Time, ends highWatermarks) {
 	l.examine(ctx, l.trackStuck(at, ends))
 	for _, group := range wire.SortedKeys(l.committed) {
-		snapshot, records := watch.OffsetsLook{At: at, Group: group}, l.oldestOf(group)
+		snapshot := watch.OffsetsLook{At: at, Group: group}
+		records := l.oldestOf(group)
 		for p := range l.committed[group] {
 			if end, ok := ends.of(p); ok {
 				snapshot.Offsets = append(snapshot.Offsets, l.offset(at, group, p, end))
@@ -272,7 +275,8 @@ func (l *lagPoll) leadersOf(ctx context.Context, known layout, partitions []rpc.
 	found.Add(resp)
 	l.leaders = found.ByName
 	for _, name := range names {
-		if delete(l.unauthorized, name); isUnauthorized(found.ByName[name]) {
+		delete(l.unauthorized, name)
+		if isUnauthorized(found.ByName[name]) {
 			l.unauthorized[name] = true
 		}
 	}

@@ -142,7 +142,8 @@ func (a *metadataPoller) fetch(ctx context.Context, topics []string) (*kmsg.Meta
 	}
 	resp, at, err := sendLimited[*kmsg.MetadataResponse](ctx, a.watcher, *a.node, true, a.timeout(), rpc.MetadataRequest(topics))
 	if err == nil {
-		a.took, err = time.Since(at), validateBrokers(resp)
+		a.took = time.Since(at)
+		err = validateBrokers(resp)
 	}
 	return resp, at, err
 }

@@ -52,7 +52,8 @@ func (p *placement) modulus(ctx context.Context, brokers []kmsg.MetadataResponse
 	}
 	if due && p.running == nil {
 		result := make(chan *rpc.OffsetsTopic, 1)
-		p.running, p.began = result, time.Now()
+		p.running = result
+		p.began = time.Now()
 		p.all.Go(func() {
 			p.limited.InferPlacement(ctx, topic, p.opts.GroupNames...)
 			result <- topic

@@ -20,7 +20,8 @@ func MembersBefore(entries []offsetslog.Entry, now *watch.Group) map[string]watc
 	assigned := map[string]bool{}
 	for i := range entries {
 		e := &entries[i]
-		if e.Member == nil || e.Kind != offsetslog.KindMember && e.Kind != offsetslog.KindTarget {
+		isOtherKind := e.Kind != offsetslog.KindMember && e.Kind != offsetslog.KindTarget
+		if e.Member == nil || isOtherKind {
 			continue
 		}
 		if e.Kind == offsetslog.KindTarget {
@@ -117,7 +118,10 @@ func watchedRecord(e offsetslog.Entry) watch.GroupRecord {
 	if g == nil {
 		return record
 	}
-	record.Generation, record.Leader, record.Elected, record.Protocol = g.Generation, g.Leader, g.Elected, g.Assignor
+	record.Generation = g.Generation
+	record.Leader = g.Leader
+	record.Elected = g.Elected
+	record.Protocol = g.Assignor
 	if g.Since != nil {
 		record.Entered = *g.Since
 	}

@@ -67,7 +67,8 @@ func (r *Recorder) Run(ctx context.Context, duration time.Duration) {
 			r.pollTopics(ctx)
 		}
 		next := at.Add(recordInterval)
-		if r.full = len(r.Seen) > maxObservations; r.full || next.Sub(began) > duration || !rpc.Sleep(ctx, time.Until(next)) {
+		r.full = len(r.Seen) > maxObservations
+		if r.full || next.Sub(began) > duration || !rpc.Sleep(ctx, time.Until(next)) {
 			return
 		}
 	}
@@ -92,7 +93,8 @@ func (r *Recorder) find(ctx context.Context) error {
 		return err
 	case topic.Absent, topic.Hidden && !r.CreateInternalTopics:
 		if r.notFound == nil || time.Since(r.searchedAt) >= searchInterval {
-			r.notFound, r.searchedAt = r.findByDescribing(ctx, topic, metadata.Brokers), time.Now()
+			r.notFound = r.findByDescribing(ctx, topic, metadata.Brokers)
+			r.searchedAt = time.Now()
 		}
 		return r.notFound
 	}
@@ -181,7 +183,9 @@ func (r *Recorder) recordError(err error) {
 		if !r.Absent {
 			r.Seen = append(r.Seen, explain.Observation{At: time.Now(), Source: explain.SourcePoll, Absent: true})
 		}
-		r.Absent, r.Last, r.repeated = true, nil, nil
+		r.Absent = true
+		r.Last = nil
+		r.repeated = nil
 		return
 	}
 	if r.isStopped() && r.polls > 1 {
@@ -275,9 +279,11 @@ func (r *Recorder) pollCommits(ctx context.Context) {
 	commits := results[r.Group].Value.ByName
 	for _, topic := range wire.SortedKeys(commits) {
 		for _, partition := range wire.SortedKeys(commits[topic]) {
-			name, offset := rpc.PartitionID{Topic: topic, Partition: partition}, commits[topic][partition].Offset
+			name := rpc.PartitionID{Topic: topic, Partition: partition}
+			offset := commits[topic][partition].Offset
 			was, known := r.committed[name]
-			if offset < 0 || known && was == offset {
+			isUnchanged := known && was == offset
+			if offset < 0 || isUnchanged {
 				continue
 			}
 			r.committed[name] = offset

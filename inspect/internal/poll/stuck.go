@@ -97,9 +97,12 @@ func (l *lagPoll) trackStuck(at time.Time, ends highWatermarks) map[rpc.Partitio
 			}
 			l.stuck[group][p] = s
 			if s.oldest != nil && s.oldest.None && end != s.End {
-				s.oldest, s.Record, s.examinedEnd = nil, progress.Unread, 0
+				s.oldest = nil
+				s.Record = progress.Unread
+				s.examinedEnd = 0
 			}
-			if s.End = end; !s.Uncommitted || assigned.Has(p) {
+			s.End = end
+			if !s.Uncommitted || assigned.Has(p) {
 				s.seenAt = at
 			}
 			if s.since.IsZero() && s.From < end {
@@ -127,7 +130,9 @@ func (l *lagPoll) examine(ctx context.Context, overdue map[rpc.PartitionID][]*st
 	limited := *l.Cluster
 	limited.Limiter = l.limiter
 	logs, _ := limited.LogEnds(ctx, l.leaders, slices.SortedFunc(maps.Keys(overdue), rpc.ComparePartitions)) // the next poll tries again
-	unread, ends, topics := map[oldest.Position][]*stuck{}, map[rpc.PartitionID]int64{}, map[string]bool{}
+	unread := map[oldest.Position][]*stuck{}
+	ends := map[rpc.PartitionID]int64{}
+	topics := map[string]bool{}
 	for p, all := range overdue {
 		log := logs[p]
 		for _, s := range all {
@@ -135,9 +140,13 @@ func (l *lagPoll) examine(ctx context.Context, overdue map[rpc.PartitionID][]*st
 			if log.Start < 0 || log.Stable < 0 || stillOpen {
 				continue
 			}
-			s.Start, s.Stable, s.examinedEnd = log.Start, log.Stable, 0
+			s.Start = log.Start
+			s.Stable = log.Stable
+			s.examinedEnd = 0
 			position := oldest.Position{PartitionID: p, At: s.Next()}
-			unread[position], ends[p], topics[p.Topic] = append(unread[position], s), s.End, true
+			unread[position] = append(unread[position], s)
+			ends[p] = s.End
+			topics[p.Topic] = true
 		}
 	}
 	if len(unread) == 0 {
@@ -156,7 +165,9 @@ func (l *lagPoll) examine(ctx context.Context, overdue map[rpc.PartitionID][]*st
 		for _, s := range all {
 			s.oldest, s.Record = nil, progress.Unread
 			if found {
-				s.oldest, s.Record, s.retention = &record, record.OffsetBefore(s.End), retention[position.Topic]
+				s.oldest = &record
+				s.Record = record.OffsetBefore(s.End)
+				s.retention = retention[position.Topic]
 			}
 			if found || errors.Is(failed[position.PartitionID], kerr.TopicAuthorizationFailed) {
 				s.examinedEnd = s.End
@@ -186,7 +197,9 @@ func (l *lagPoll) offset(at time.Time, group string, p rpc.PartitionID, end int6
 		o.CaughtUp = true
 		return o
 	}
-	o.From, o.Due, o.Transaction = s.Next(), s.due(p.Topic), s.transaction
+	o.From = s.Next()
+	o.Due = s.due(p.Topic)
+	o.Transaction = s.transaction
 	o.CaughtUp = l.isOverdue(s, at) && !s.HasBacklog() // until then the log is not examined
 	return o
 }
