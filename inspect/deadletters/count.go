@@ -67,23 +67,23 @@ func (t *Topic) Count(ctx context.Context, filter Filter) (inspect.Answer[*Count
 	}
 	counts := &Counts{Topic: t.name, Kinds: []Kind{}, Hidden: l.hidden}
 	answer.Data = counts
-	by := kinds{families: map[familyKey]*family{}}
-	answer.Errors = append(answer.Errors, t.visit(ctx, l, &filter, func(letter Record) bool {
-		if letter.format == ordinary {
+	tally := kinds{families: map[familyKey]*family{}}
+	answer.Errors = append(answer.Errors, t.visit(ctx, l, &filter, func(record Record) bool {
+		if record.format == ordinary {
 			counts.Ordinary++
 			return true
 		}
 		counts.Letters++
-		by.add(letter)
+		tally.add(record)
 		return true
 	})...)
-	counts.Kinds, counts.Others = by.list()
+	counts.Kinds, counts.Others = tally.list()
 	if n := counts.Ordinary; n > 0 {
-		has := fmt.Sprintf("%d ordinary records", n)
+		description := fmt.Sprintf("%d ordinary records", n)
 		if n == 1 {
-			has = "1 ordinary record"
+			description = "1 ordinary record"
 		}
-		answer.Warnings = append(answer.Warnings, t.ordinaryRecords(has, counts.Letters > 0))
+		answer.Warnings = append(answer.Warnings, t.ordinaryRecords(description, counts.Letters > 0))
 	}
 	if counts.Others > 0 {
 		answer.Warnings = append(answer.Warnings, inspect.Problem{
@@ -95,11 +95,11 @@ func (t *Topic) Count(ctx context.Context, filter Filter) (inspect.Answer[*Count
 }
 
 // ordinaryRecords warns about records without dead-letter headers. has
-// describes them, and letters is whether the topic also has dead-letter
+// describes them, and hasDeadLetters is whether the topic also has dead-letter
 // records.
-func (t *Topic) ordinaryRecords(has string, letters bool) inspect.Problem {
-	message := fmt.Sprintf("%q has %s without the dead-letter headers of groupkit, Spring Kafka, Kafka Connect or Kafka Streams", t.name, has)
-	if !letters {
+func (t *Topic) ordinaryRecords(description string, hasDeadLetters bool) inspect.Problem {
+	message := fmt.Sprintf("%q has %s without the dead-letter headers of groupkit, Spring Kafka, Kafka Connect or Kafka Streams", t.name, description)
+	if !hasDeadLetters {
 		message += "; name the group's dead-letter topic (Kafka Connect adds headers only with errors.deadletterqueue.context.headers.enable=true)"
 	}
 	return inspect.Problem{Code: CodeOriginUnknown, Target: t.name, Message: message}

@@ -10,17 +10,17 @@ import (
 var springPreamble = regexp.MustCompile(`^Listener (?:failed|method '[^']*' threw exception); `)
 
 // readException sets Error to the root cause of a Java exception. Any argument may be nil.
-func (l *Record) readException(class, message *string, trace []byte) {
-	l.trace = trace
-	l.reported = exceptionText(class, message)
+func (record *Record) readException(class, message *string, trace []byte) {
+	record.trace = trace
+	record.reported = exceptionText(class, message)
 	if cause := rootCause(trace); cause != "" {
-		l.Error = &cause
+		record.Error = &cause
 		return
 	}
 	if message != nil {
 		message = new((*message)[len(springPreamble.FindString(*message)):])
 	}
-	l.Error = exceptionText(class, message)
+	record.Error = exceptionText(class, message)
 }
 
 // exceptionText formats an exception like Java's Throwable.toString.

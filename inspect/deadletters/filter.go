@@ -43,22 +43,22 @@ type Place struct {
 func (f *Filter) matcher() func(Record) bool {
 	text := patternOf(f.Error)
 	contains := func(s *string) bool { return s != nil && text.MatchString(*s) }
-	return func(l Record) bool {
-		return f.matches(l) && (f.Error == "" || contains(l.Error) || contains(l.reported))
+	return func(record Record) bool {
+		return f.matches(record) && (f.Error == "" || contains(record.Error) || contains(record.reported))
 	}
 }
 
 // matches checks every field except Error.
-func (f *Filter) matches(l Record) bool {
+func (f *Filter) matches(record Record) bool {
 	switch {
-	case f.Group != "" && (l.Group == nil || *l.Group != f.Group),
-		f.Topic != "" && (l.Origin == nil || l.Origin.Topic != f.Topic),
-		f.Partition != nil && (l.Origin == nil || l.Origin.Partition == nil || *l.Origin.Partition != *f.Partition),
-		f.Offset != nil && (l.Origin == nil || l.Origin.Offset == nil || *l.Origin.Offset != *f.Offset),
-		!f.Since.IsZero() && (l.Written == nil || l.Written.Before(f.Since)),
-		!f.Until.IsZero() && (l.Written == nil || !l.Written.Before(f.Until)),
-		l.Replays < f.MinReplays,
-		len(f.At) > 0 && !covers(f.At, l.Partition, l.Offset):
+	case f.Group != "" && (record.Group == nil || *record.Group != f.Group),
+		f.Topic != "" && (record.Origin == nil || record.Origin.Topic != f.Topic),
+		f.Partition != nil && (record.Origin == nil || record.Origin.Partition == nil || *record.Origin.Partition != *f.Partition),
+		f.Offset != nil && (record.Origin == nil || record.Origin.Offset == nil || *record.Origin.Offset != *f.Offset),
+		!f.Since.IsZero() && (record.Written == nil || record.Written.Before(f.Since)),
+		!f.Until.IsZero() && (record.Written == nil || !record.Written.Before(f.Until)),
+		record.Replays < f.MinReplays,
+		len(f.At) > 0 && !covers(f.At, record.Partition, record.Offset):
 		return false
 	}
 	return true

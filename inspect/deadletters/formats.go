@@ -49,22 +49,22 @@ func formatOf(r *kgo.Record) format {
 	return ordinary
 }
 
-func (l *Record) readGroupkit() {
-	h := headers(l.Record.Headers)
+func (record *Record) readGroupkit() {
+	h := headers(record.Record.Headers)
 	if topic := h.text(memberbytes.LetterTopic); topic != nil {
 		// The first release wrote fewer headers, so earlier ones must not fill the gaps.
 		latest := h[h.last(memberbytes.LetterTopic):]
-		l.Origin = originOf(topic, h.decimal(memberbytes.LetterPartition), h.decimal(memberbytes.LetterOffset), latest.decimal(memberbytes.LetterTime))
-		l.Group = latest.text(memberbytes.LetterGroup)
-		l.Attempts = latest.decimal(memberbytes.LetterAttempts)
+		record.Origin = originOf(topic, h.decimal(memberbytes.LetterPartition), h.decimal(memberbytes.LetterOffset), latest.decimal(memberbytes.LetterTime))
+		record.Group = latest.text(memberbytes.LetterGroup)
+		record.Attempts = latest.decimal(memberbytes.LetterAttempts)
 	}
-	l.Error = h.text(memberbytes.LetterError)
+	record.Error = h.text(memberbytes.LetterError)
 }
 
-func (l *Record) readSpring(prefix string) {
-	h := headers(l.Record.Headers)
-	l.Origin = originOf(h.text(prefix+"original-topic"), h.binary(prefix+"original-partition", 4), h.binary(prefix+"original-offset", 8), h.binary(prefix+"original-timestamp", 8))
-	l.Group = h.text(springPrefix + "original-consumer-group") // the same name in both families
+func (record *Record) readSpring(prefix string) {
+	h := headers(record.Record.Headers)
+	record.Origin = originOf(h.text(prefix+"original-topic"), h.binary(prefix+"original-partition", 4), h.binary(prefix+"original-offset", 8), h.binary(prefix+"original-timestamp", 8))
+	record.Group = h.text(springPrefix + "original-consumer-group") // the same name in both families
 	exception := prefix + "exception-"
 	if h.value(exception+"fqcn") == nil && h.value(exception+"message") == nil && h.value(prefix+"key-exception-fqcn") != nil {
 		exception = prefix + "key-exception-" // the key could not be deserialized
@@ -73,32 +73,32 @@ func (l *Record) readSpring(prefix string) {
 	if class == nil { // prefer the cause: the class is usually Spring's wrapper exception
 		class = h.text(exception + "fqcn")
 	}
-	l.readException(class, h.text(exception+"message"), h.value(exception+"stacktrace"))
+	record.readException(class, h.text(exception+"message"), h.value(exception+"stacktrace"))
 }
 
-func (l *Record) readConnect() {
-	h := headers(l.Record.Headers)
-	l.readTextOrigin(connectPrefix)
+func (record *Record) readConnect() {
+	h := headers(record.Record.Headers)
+	record.readTextOrigin(connectPrefix)
 	if name := h.text(connectPrefix + "connector.name"); name != nil {
-		l.Group = new("connect-" + *name) // unless the connector overrides its group.id
+		record.Group = new("connect-" + *name) // unless the connector overrides its group.id
 	}
-	l.readException(h.text(connectPrefix+"exception.class.name"), h.text(connectPrefix+"exception.message"), h.value(connectPrefix+"exception.stacktrace"))
+	record.readException(h.text(connectPrefix+"exception.class.name"), h.text(connectPrefix+"exception.message"), h.value(connectPrefix+"exception.stacktrace"))
 }
 
-func (l *Record) readStreams() {
-	h := headers(l.Record.Headers)
-	l.readTextOrigin(streamsPrefix) // the topic is null if a punctuator failed
-	l.readException(h.text(streamsPrefix+"exception"), h.text(streamsPrefix+"message"), h.value(streamsPrefix+"stacktrace"))
+func (record *Record) readStreams() {
+	h := headers(record.Record.Headers)
+	record.readTextOrigin(streamsPrefix) // the topic is null if a punctuator failed
+	record.readException(h.text(streamsPrefix+"exception"), h.text(streamsPrefix+"message"), h.value(streamsPrefix+"stacktrace"))
 }
 
 // readTextOrigin reads the origin of Connect and Streams, which give the dead-letter record the
 // original timestamp.
-func (l *Record) readTextOrigin(prefix string) {
+func (record *Record) readTextOrigin(prefix string) {
 	const createTime = 0
-	h := headers(l.Record.Headers)
-	l.Origin = originOf(h.text(prefix+"topic"), h.decimal(prefix+"partition"), h.decimal(prefix+"offset"), nil)
-	if l.Origin != nil && l.Record.Attrs.TimestampType() == createTime {
-		l.Origin.Time = l.Written
+	h := headers(record.Record.Headers)
+	record.Origin = originOf(h.text(prefix+"topic"), h.decimal(prefix+"partition"), h.decimal(prefix+"offset"), nil)
+	if record.Origin != nil && record.Record.Attrs.TimestampType() == createTime {
+		record.Origin.Time = record.Written
 	}
 }
 

@@ -40,18 +40,18 @@ type row struct {
 	credit int64
 }
 
-func (k *kinds) add(letter Record) {
+func (k *kinds) add(record Record) {
 	if k.rows == 2*maxKinds {
 		k.evict()
 	}
-	kind := Kind{Group: clipped(letter.Group)}
-	if letter.Origin != nil {
-		kind.Topic = clipped(&letter.Origin.Topic)
+	kind := Kind{Group: clipped(record.Group)}
+	if record.Origin != nil {
+		kind.Topic = clipped(&record.Origin.Topic)
 	}
 	key := familyKey{topic: optionalKey(kind.Topic), group: optionalKey(kind.Group)}
 	between, numbers := []string{""}, []string(nil)
-	if letter.Error != nil {
-		between, numbers = split(*letter.Error)
+	if record.Error != nil {
+		between, numbers = split(*record.Error)
 		key.between = "=" + strings.Join(between, "\x00")
 	}
 	f := k.families[key]
@@ -62,7 +62,7 @@ func (k *kinds) add(letter Record) {
 		}
 		k.families[key] = f
 	}
-	if f.see(numbers) {
+	if f.observe(numbers) {
 		k.rows -= f.merge()
 	}
 	for i := range numbers {
@@ -73,14 +73,14 @@ func (k *kinds) add(letter Record) {
 	text := join(f.between, numbers)
 	r := f.rows[text]
 	if r == nil {
-		if letter.Error != nil {
+		if record.Error != nil {
 			kind.Error = &text
 		}
 		r = &row{numbers: numbers, kind: kind}
 		f.rows[text] = r
 		k.rows++
 	}
-	r.kind.add(letter)
+	r.kind.add(record)
 	r.credit++
 }
 
@@ -110,9 +110,9 @@ func (k *kinds) evict() {
 	k.rows = maxKinds
 }
 
-// see records an error's numbers, and reports whether a position is now treated
+// observe records an error's numbers, and reports whether a position is now treated
 // as an ID.
-func (f *family) see(numbers []string) (tooMany bool) {
+func (f *family) observe(numbers []string) (tooMany bool) {
 	for i, number := range numbers {
 		if f.seen[i] == nil {
 			continue
@@ -192,13 +192,13 @@ func optionalKey(text *string) string {
 	return "=" + *text
 }
 
-func (k *Kind) add(letter Record) {
-	offset := letter.Offset // a pointer into letter would retain its record
-	one := Kind{Letters: 1, First: letter.Written, Last: letter.Written, Example: Place{Partition: letter.Partition, Offset: &offset}}
-	if letter.Replays > 0 {
-		one.Replayed = 1
+func (k *Kind) add(record Record) {
+	offset := record.Offset // a pointer into record would retain its data
+	single := Kind{Letters: 1, First: record.Written, Last: record.Written, Example: Place{Partition: record.Partition, Offset: &offset}}
+	if record.Replays > 0 {
+		single.Replayed = 1
 	}
-	k.merge(one)
+	k.merge(single)
 }
 
 func (k *Kind) merge(other Kind) {

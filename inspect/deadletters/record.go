@@ -52,34 +52,34 @@ type Origin struct {
 // Read parses the headers that groupkit, Spring Kafka, Kafka Connect or Kafka Streams added to a
 // dead-letter record. If the record was dead-lettered several times, the latest headers apply.
 func Read(r *kgo.Record) Record {
-	letter := Record{Partition: r.Partition, Offset: r.Offset, Written: timeOrNil(r.Timestamp.UnixMilli()), Record: r, format: formatOf(r)}
-	switch letter.format {
+	record := Record{Partition: r.Partition, Offset: r.Offset, Written: timeOrNil(r.Timestamp.UnixMilli()), Record: r, format: formatOf(r)}
+	switch record.format {
 	case ordinary, groupkit:
-		letter.readGroupkit()
+		record.readGroupkit()
 	case spring:
-		letter.readSpring(springPrefix)
+		record.readSpring(springPrefix)
 	case springRetryable:
-		letter.readSpring(retryablePrefix)
+		record.readSpring(retryablePrefix)
 	case connect:
-		letter.readConnect()
+		record.readConnect()
 	case streams:
-		letter.readStreams()
+		record.readStreams()
 	}
-	letter.readReplay()
-	return letter
+	record.readReplay()
+	return record
 }
 
 // readReplay sets Replays, and restores the origin from before the first
 // replay.
-func (l *Record) readReplay() {
-	replay, ok := memberbytes.ReadReplay(l.Record.Headers)
-	if !ok || l.Origin == nil {
+func (record *Record) readReplay() {
+	replay, ok := memberbytes.ReadReplay(record.Record.Headers)
+	if !ok || record.Origin == nil {
 		return
 	}
 	partition := int64(replay.Partition)
 	first := originOf(&replay.Topic, notNegative(partition), notNegative(replay.Offset), notNegative(replay.Time))
-	if replay.To == l.Origin.Topic || l.Origin.samePosition(first) { // otherwise the headers were copied from another record
-		l.Origin, l.Replays = first, replay.Count
+	if replay.To == record.Origin.Topic || record.Origin.samePosition(first) { // otherwise the headers were copied from another record
+		record.Origin, record.Replays = first, replay.Count
 	}
 }
 
@@ -124,29 +124,29 @@ func timeOrNil(millis int64) *time.Time {
 }
 
 // Headers returns the headers that the record had before it was dead-lettered.
-func (l *Record) Headers() []kgo.RecordHeader {
+func (record *Record) Headers() []kgo.RecordHeader {
 	var own []kgo.RecordHeader
-	for _, h := range l.Record.Headers {
+	for _, h := range record.Record.Headers {
 		switch {
 		case memberbytes.IsOfLetter(h.Key):
-		case l.format == connect && strings.HasPrefix(h.Key, connectPrefix):
-		case l.format == streams && strings.HasPrefix(h.Key, streamsPrefix):
+		case record.format == connect && strings.HasPrefix(h.Key, connectPrefix):
+		case record.format == streams && strings.HasPrefix(h.Key, streamsPrefix):
 		default:
 			own = append(own, h)
 		}
 	}
-	if l.format == springRetryable { // otherwise Spring would consider the retries exhausted
+	if record.format == springRetryable { // otherwise Spring would consider the retries exhausted
 		return memberbytes.WithoutRetry(own)
 	}
 	return own
 }
 
 // StackTrace returns the stack trace of a Java exception, or "" if it is not in the headers.
-func (l *Record) StackTrace() string { return validText(string(l.trace)) }
+func (record *Record) StackTrace() string { return validText(string(record.trace)) }
 
 // detached returns a copy that does not keep the rest of the record's batch in memory.
-func (l *Record) detached() Record {
-	r := *l.Record
+func (record *Record) detached() Record {
+	r := *record.Record
 	r.Key = bytes.Clone(r.Key)
 	r.Value = bytes.Clone(r.Value)
 	r.Headers = slices.Clone(r.Headers)

@@ -88,22 +88,22 @@ func (t *Topic) Replay(ctx context.Context, plan inspect.Answer[*Replay], rate f
 
 // record builds the record to replay. It keeps the original partition, to
 // preserve per-key order.
-func (r *Replay) record(letter Record) *kgo.Record {
-	route, _ := r.request.route(letter)
-	back := memberbytes.Replay{Count: letter.Replays + 1, To: route.To, Topic: letter.Origin.Topic, Partition: -1, Offset: -1, Time: -1}
-	partition := letter.Partition
-	if letter.Origin.Partition != nil {
-		partition = *letter.Origin.Partition
-		back.Partition = partition
+func (r *Replay) record(record Record) *kgo.Record {
+	route, _ := r.request.route(record)
+	replayed := memberbytes.Replay{Count: record.Replays + 1, To: route.To, Topic: record.Origin.Topic, Partition: -1, Offset: -1, Time: -1}
+	partition := record.Partition
+	if record.Origin.Partition != nil {
+		partition = *record.Origin.Partition
+		replayed.Partition = partition
 	}
-	if letter.Origin.Offset != nil {
-		back.Offset = *letter.Origin.Offset
+	if record.Origin.Offset != nil {
+		replayed.Offset = *record.Origin.Offset
 	}
-	if letter.Origin.Time != nil {
-		back.Time = letter.Origin.Time.UnixMilli()
+	if record.Origin.Time != nil {
+		replayed.Time = record.Origin.Time.UnixMilli()
 	}
 	return &kgo.Record{
 		Topic: route.To, Partition: partition % r.partitions[route.To],
-		Key: letter.Record.Key, Value: letter.Record.Value, Headers: append(letter.Headers(), back.Headers()...),
+		Key: record.Record.Key, Value: record.Record.Value, Headers: append(record.Headers(), replayed.Headers()...),
 	}
 }

@@ -30,9 +30,9 @@ func (t *Topic) otherReplays(ctx context.Context, own string) (func(Record) bool
 	}
 	fetched, err := exchange.Await(ctx, func() (kadm.FetchOffsetsResponses, error) { return admin.FetchManyOffsets(ctx, groups...), nil })
 	sent := map[int32][]func(Record) bool{}
-	for _, of := range fetched {
-		err = errors.Join(err, of.Err)
-		of.Fetched.Each(func(r kadm.OffsetResponse) {
+	for _, response := range fetched {
+		err = errors.Join(err, response.Err)
+		response.Fetched.Each(func(r kadm.OffsetResponse) {
 			err = errors.Join(err, r.Err)
 			if r.Topic != t.name || r.At < 0 || r.Err != nil {
 				return
@@ -41,18 +41,18 @@ func (t *Topic) otherReplays(ctx context.Context, own string) (func(Record) bool
 			selected := func(Record) bool { return true }
 			if p.filter != nil {
 				matches := p.filter.matcher()
-				selected = func(l Record) bool { return l.Replays < p.maxReplays && matches(l) }
+				selected = func(record Record) bool { return record.Replays < p.maxReplays && matches(record) }
 			}
-			sent[r.Partition] = append(sent[r.Partition], func(l Record) bool {
-				if p.isAhead(l.Offset) {
+			sent[r.Partition] = append(sent[r.Partition], func(record Record) bool {
+				if p.isAhead(record.Offset) {
 					return true
 				}
-				return l.Offset < p.next && !slices.Contains(p.skipped, l.Offset) && selected(l)
+				return record.Offset < p.next && !slices.Contains(p.skipped, record.Offset) && selected(record)
 			})
 		})
 	}
-	return func(l Record) bool {
-		return slices.ContainsFunc(sent[l.Partition], func(has func(Record) bool) bool { return has(l) })
+	return func(record Record) bool {
+		return slices.ContainsFunc(sent[record.Partition], func(has func(Record) bool) bool { return has(record) })
 	}, err
 }
 

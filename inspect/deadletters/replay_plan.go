@@ -143,18 +143,18 @@ func (t *Topic) PlanReplay(ctx context.Context, request Request) (inspect.Answer
 	noOrigin := int64(0)
 	duplicates := int64(0)
 	routes := map[string]*Route{}
-	unread := t.visit(ctx, l, &request.Filter, func(letter Record) bool {
-		route, ok := request.route(letter)
+	unread := t.visit(ctx, l, &request.Filter, func(record Record) bool {
+		route, ok := request.route(record)
 		switch {
-		case plan.done[letter.Partition].isAhead(letter.Offset):
+		case plan.done[record.Partition].isAhead(record.Offset):
 			return true
-		case covers(request.Skip, letter.Partition, letter.Offset):
+		case covers(request.Skip, record.Partition, record.Offset):
 			l.skipped++
 			return true
-		case letter.Replays >= request.MaxReplays:
+		case record.Replays >= request.MaxReplays:
 			plan.CameBack++
 			return true
-		case letter.Origin == nil:
+		case record.Origin == nil:
 			noOrigin++
 			return true
 		case !ok:
@@ -170,7 +170,7 @@ func (t *Topic) PlanReplay(ctx context.Context, request Request) (inspect.Answer
 		}
 		routes[key].Letters++
 		plan.Letters++
-		if wasSent(letter) {
+		if wasSent(record) {
 			duplicates++
 		}
 		return true
@@ -226,12 +226,12 @@ func (t *Topic) progressGroup(request Request) string {
 }
 
 // route returns a record's destination, and false if it is unknown.
-func (r *Request) route(letter Record) (Route, bool) {
-	route := Route{Group: letter.Group, Others: []string{}}
-	if letter.Origin != nil {
-		route.From = letter.Origin.Topic
+func (r *Request) route(record Record) (Route, bool) {
+	route := Route{Group: record.Group, Others: []string{}}
+	if record.Origin != nil {
+		route.From = record.Origin.Topic
 	}
-	if (route.Group == nil || letter.format == connect) && r.Group != "" {
+	if (route.Group == nil || record.format == connect) && r.Group != "" {
 		route.Group = &r.Group
 	}
 	switch {
@@ -311,7 +311,7 @@ func (t *Topic) findReaders(ctx context.Context, answer *inspect.Answer[*Replay]
 		if len(route.Others) > 0 {
 			answer.Warnings = append(answer.Warnings, inspect.Problem{
 				Code: CodeOtherReaders, Target: route.To,
-				Message: fmt.Sprintf("these groups also read %q and will receive the records: %s", route.To, few(route.Others)),
+				Message: fmt.Sprintf("these groups also read %q and will receive the records: %s", route.To, abbreviateList(route.Others)),
 			})
 		}
 	}
@@ -326,14 +326,14 @@ func (r *Replay) hasRoute(group string) bool {
 // isReading reports whether a group still consumes a topic. An empty group
 // counts, because its members may restart.
 func isReading(group inspect.Group, topic string) bool {
-	of := func(tp inspect.TopicPartitions) bool { return tp.Topic == topic }
+	contains := func(tp inspect.TopicPartitions) bool { return tp.Topic == topic }
 	return len(group.Members) == 0 || slices.ContainsFunc(group.Members, func(m inspect.Member) bool {
-		return slices.Contains(m.Topics, topic) || slices.ContainsFunc(m.Assigned, of) || slices.ContainsFunc(m.Target, of)
+		return slices.Contains(m.Topics, topic) || slices.ContainsFunc(m.Assigned, contains) || slices.ContainsFunc(m.Target, contains)
 	})
 }
 
-// few joins the first names and counts the rest.
-func few(names []string) string {
+// abbreviateList joins the first names and counts the rest.
+func abbreviateList(names []string) string {
 	const limit = 10
 	if len(names) <= limit {
 		return strings.Join(names, ", ")

@@ -52,12 +52,12 @@ func (s *sender) send(ctx context.Context, part span) error {
 	err := s.plan.log.reader.Read(ctx, rpc.PartitionID{Topic: s.t.name, Partition: part.partition}, part.from, part.to, func(records []*kgo.Record, next int64) error {
 		var batch []Record
 		for i, r := range records {
-			switch letter := Read(r); {
-			case !s.matches(letter) || letter.Origin == nil || letter.Replays >= s.plan.request.MaxReplays:
+			switch record := Read(r); {
+			case !s.matches(record) || record.Origin == nil || record.Replays >= s.plan.request.MaxReplays:
 			case covers(s.plan.request.Skip, r.Partition, r.Offset) && !s.done.isAhead(r.Offset):
 				s.skipped = append(s.skipped, r.Offset)
 			default:
-				batch = append(batch, letter) // even if it was sent, so that at most one batch is ever ahead
+				batch = append(batch, record) // even if it was sent, so that at most one batch is ever ahead
 			}
 			isFinalBatch := len(batch) > 0 && i == len(records)-1
 			if len(batch) == limit || isFinalBatch {
@@ -81,13 +81,13 @@ func (s *sender) write(ctx context.Context, batch []Record, next int64) error {
 	if !rpc.Sleep(ctx, time.Until(s.next)) || ctx.Err() != nil {
 		return ctx.Err()
 	}
-	batch = slices.DeleteFunc(batch, func(l Record) bool { return s.done.isAhead(l.Offset) })
+	batch = slices.DeleteFunc(batch, func(record Record) bool { return s.done.isAhead(record.Offset) })
 	if s.rate > 0 {
 		s.next = time.Now().Add(time.Duration(float64(len(batch)) / s.rate * float64(time.Second)))
 	}
 	records := make([]*kgo.Record, len(batch))
-	for i, letter := range batch {
-		records[i] = s.plan.record(letter)
+	for i, record := range batch {
+		records[i] = s.plan.record(record)
 	}
 	var sent []int64
 	var failure error

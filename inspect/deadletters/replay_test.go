@@ -134,11 +134,11 @@ func TestReplayResumesAfterKill(t *testing.T) {
 		const n = 1600
 		b := newBilling(t, kafka, 0, "billing.replay")
 		b.fixed.Store(true)
-		letters := make([]*kgo.Record, n)
-		for i := range letters {
-			letters[i] = &kgo.Record{Topic: "dead", Key: fmt.Appendf(nil, "k%d", i%7), Value: fmt.Appendf(nil, "order %d", i), Headers: letterWith(newLetter...).Headers}
+		records := make([]*kgo.Record, n)
+		for i := range records {
+			records[i] = &kgo.Record{Topic: "dead", Key: fmt.Appendf(nil, "k%d", i%7), Value: fmt.Appendf(nil, "order %d", i), Headers: letterWith(newDeadLetter...).Headers}
 		}
-		kafka.ProduceRecords(letters...)
+		kafka.ProduceRecords(records...)
 		for _, batches := range []int{2, 1} {
 			ctx, kill := context.WithCancel(t.Context())
 			seen := 0
@@ -271,10 +271,10 @@ func TestUndeliverableReplayIsRejected(t *testing.T) {
 		"there is no topic":          {nil, deadletters.Request{}, nil, "TOPIC_NOT_FOUND"},
 		"the group does not read it": {[]string{"other"}, deadletters.Request{ReplayTopic: "other"}, nil, "NOT_READ"},
 		"a record does not name its group": {[]string{"billing.replay"}, deadletters.Request{}, func(b *billing) {
-			b.kafka.ProduceRecords(&kgo.Record{Topic: "dead", Headers: letterWith(oldLetter...).Headers})
+			b.kafka.ProduceRecords(&kgo.Record{Topic: "dead", Headers: letterWith(oldDeadLetter...).Headers})
 		}, "GROUP_UNKNOWN"},
 		"the group given does not read it": {[]string{"billing.replay", "audit.replay"}, deadletters.Request{Group: "audit"}, func(b *billing) {
-			b.kafka.ProduceRecords(&kgo.Record{Topic: "dead", Headers: letterWith(oldLetter...).Headers})
+			b.kafka.ProduceRecords(&kgo.Record{Topic: "dead", Headers: letterWith(oldDeadLetter...).Headers})
 		}, "NOT_READ"},
 	} {
 		t.Run(name, func(t *testing.T) {

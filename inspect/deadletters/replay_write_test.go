@@ -16,10 +16,10 @@ import (
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
-// withLetters writes a dead-letter record for each value, and returns a client
+// withDeadLetters writes a dead-letter record for each value, and returns a client
 // with opts. The keys count from 0, and the origins cycle through the
 // partitions of "orders".
-func withLetters(t *testing.T, kafka *membertest.Kafka, partitions int, values [][]byte, opts ...kgo.Opt) *kgo.Client {
+func withDeadLetters(t *testing.T, kafka *membertest.Kafka, partitions int, values [][]byte, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	if err := kafka.Fake().CreateTopic("dead", 1, map[string]string{"max.message.bytes": "5000000"}); err != nil {
 		t.Fatal(err)
@@ -31,10 +31,10 @@ func withLetters(t *testing.T, kafka *membertest.Kafka, partitions int, values [
 	}
 	defer producer.Close()
 	for i, value := range values {
-		letter := &kgo.Record{Topic: "dead", Key: []byte(strconv.Itoa(i)), Value: value, Headers: []kgo.RecordHeader{
+		record := &kgo.Record{Topic: "dead", Key: []byte(strconv.Itoa(i)), Value: value, Headers: []kgo.RecordHeader{
 			{Key: member.DeadLetterTopicHeader, Value: []byte("orders")}, {Key: member.DeadLetterPartitionHeader, Value: []byte(strconv.Itoa(i % partitions))},
 		}}
-		if err := producer.ProduceSync(t.Context(), letter).FirstErr(); err != nil {
+		if err := producer.ProduceSync(t.Context(), record).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -60,7 +60,7 @@ func expectKeys(t *testing.T, records []*kgo.Record, want ...string) {
 func TestReplayKeepsOrderAndTopicWhateverTheProducerOptions(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("results", 1)
-		b := &billing{client: withLetters(t, kafka, 1, [][]byte{nil, nil, bytes.Repeat([]byte("x"), 2<<20), nil},
+		b := &billing{client: withDeadLetters(t, kafka, 1, [][]byte{nil, nil, bytes.Repeat([]byte("x"), 2<<20), nil},
 			kgo.DefaultProduceTopic("results"), kgo.DefaultProduceTopicAlways(), kgo.ManualFlushing())}
 		if answer := b.replay(t, deadletters.Request{ToOrigin: true}); !answer.Data.Done {
 			t.Errorf("got errors %v, want a complete replay", answer.Errors)
@@ -74,7 +74,7 @@ func TestReplayStopsAtARejectedRecordAndRepeatsNothing(t *testing.T) {
 	large := make([]byte, 1100<<10)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(large)
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
-		b := &billing{client: withLetters(t, kafka, 2, [][]byte{nil, nil, large, nil, nil, nil})}
+		b := &billing{client: withDeadLetters(t, kafka, 2, [][]byte{nil, nil, large, nil, nil, nil})}
 		for _, want := range []int64{4, 0} {
 			answer := b.replay(t, deadletters.Request{ToOrigin: true})
 			if answer.Data.Sent != want || answer.Data.Letters != want+2 || len(answer.Errors) != 1 ||
@@ -104,7 +104,7 @@ func TestReplayStopsAtARejectedRecordAndRepeatsNothing(t *testing.T) {
 
 func TestAPlanLooksUpNoCoordinatorOnAClusterWithoutGroups(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
-		b := &billing{client: withLetters(t, kafka, 1, [][]byte{nil})}
+		b := &billing{client: withDeadLetters(t, kafka, 1, [][]byte{nil})}
 		kafka.Fake().ControlKey(int16(kmsg.FindCoordinator), func(kmsg.Request) (kmsg.Response, error, bool) {
 			t.Error("got a FindCoordinator request, which creates __consumer_offsets; want none")
 			return nil, nil, false
@@ -117,7 +117,7 @@ func TestAPlanLooksUpNoCoordinatorOnAClusterWithoutGroups(t *testing.T) {
 
 func TestAGroupWhoseReplayTopicCannotExist(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
-		b := &billing{client: withLetters(t, kafka, 1, [][]byte{nil})}
+		b := &billing{client: withDeadLetters(t, kafka, 1, [][]byte{nil})}
 		if plan := b.plan(t, deadletters.Request{Group: "../up/x"}); len(plan.Errors) != 1 || !strings.Contains(plan.Errors[0].Message, "--replay-topic") {
 			t.Errorf("got errors %v, want one that names --replay-topic", plan.Errors)
 		}

@@ -27,18 +27,18 @@ func (t *Topic) Find(ctx context.Context, filter Filter, limit int) (inspect.Ans
 	}
 	found := &Letters{Topic: t.name, Letters: []Record{}}
 	answer.Data = found
-	answer.Errors = append(answer.Errors, t.visit(ctx, l, &filter, func(letter Record) bool {
+	answer.Errors = append(answer.Errors, t.visit(ctx, l, &filter, func(record Record) bool {
 		found.More = len(found.Letters) == limit
 		if found.More {
 			return false
 		}
-		found.Letters = append(found.Letters, letter.detached())
+		found.Letters = append(found.Letters, record.detached())
 		return true
 	})...)
-	isOrdinary := func(l Record) bool { return l.format == ordinary }
+	isOrdinary := func(record Record) bool { return record.format == ordinary }
 	if slices.ContainsFunc(found.Letters, isOrdinary) {
-		isLetter := func(l Record) bool { return !isOrdinary(l) }
-		answer.Warnings = append(answer.Warnings, t.ordinaryRecords("ordinary records", slices.ContainsFunc(found.Letters, isLetter)))
+		isDeadLetter := func(record Record) bool { return !isOrdinary(record) }
+		answer.Warnings = append(answer.Warnings, t.ordinaryRecords("ordinary records", slices.ContainsFunc(found.Letters, isDeadLetter)))
 	}
 	return answer, nil
 }

@@ -132,7 +132,7 @@ func find[T any](ctx context.Context, t *Topic, filter *Filter, answer *inspect.
 	if l.hidden > 0 {
 		answer.Warnings = append(answer.Warnings, inspect.Problem{
 			Code: CodeOpenTransaction, Target: t.name,
-			Message: fmt.Sprintf("an open transaction hides up to %d records of %q, from %s on; try again after its producer commits or aborts it, or its transaction.timeout.ms expires", l.hidden, t.name, few(blocked)),
+			Message: fmt.Sprintf("an open transaction hides up to %d records of %q, from %s on; try again after its producer commits or aborts it, or its transaction.timeout.ms expires", l.hidden, t.name, abbreviateList(blocked)),
 		})
 	}
 	return l, nil
@@ -167,7 +167,7 @@ func (t *Topic) visit(ctx context.Context, l *log, filter *Filter, each func(Rec
 		at := s.from
 		err := l.reader.Read(ctx, rpc.PartitionID{Topic: t.name, Partition: s.partition}, s.from, s.to, func(records []*kgo.Record, next int64) error {
 			for _, r := range records {
-				if letter := Read(r); matches(letter) && !each(letter) {
+				if record := Read(r); matches(record) && !each(record) {
 					return errEnough
 				}
 			}

@@ -23,20 +23,20 @@ import (
 func fill(t *testing.T, fake *kafkatest.Cluster) *kgo.Client {
 	t.Helper()
 	client := fake.NewClient(t, kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	var letters []*kgo.Record
+	var records []*kgo.Record
 	for i := range 6 {
-		r := letterWith(newLetter...)
+		r := letterWith(newDeadLetter...)
 		r.Headers[4].Value = fmt.Appendf(nil, "status 503 for order %d of 550e8400-e29b-41d4-a716-44665544000%d", 12345+i, i)
 		r.Partition, r.Timestamp = int32(i%2), time.Now().Add(-time.Hour)
-		letters = append(letters, r)
+		records = append(records, r)
 	}
-	letters = append(letters, letterWith(springLetter...), letterWith())
-	letters[6].Partition, letters[7].Partition = 1, 1
-	letters[6].Timestamp, letters[7].Timestamp = time.Now(), time.Now()
-	for _, r := range letters {
+	records = append(records, letterWith(springDeadLetter...), letterWith())
+	records[6].Partition, records[7].Partition = 1, 1
+	records[6].Timestamp, records[7].Timestamp = time.Now(), time.Now()
+	for _, r := range records {
 		r.Topic = "dead"
 	}
-	if err := client.ProduceSync(t.Context(), letters...).FirstErr(); err != nil {
+	if err := client.ProduceSync(t.Context(), records...).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
 	return client
@@ -112,8 +112,8 @@ func TestFilters(t *testing.T) {
 				continue
 			}
 			var found []string
-			for _, l := range answer.Data.Letters {
-				found = append(found, fmt.Sprintf("%d:%d", l.Partition, l.Offset))
+			for _, record := range answer.Data.Letters {
+				found = append(found, fmt.Sprintf("%d:%d", record.Partition, record.Offset))
 			}
 			if got := strings.Join(found, " "); got != test.want {
 				t.Errorf("%s: got %q, want %q", name, got, test.want)
@@ -162,7 +162,7 @@ func TestAnOpenTransactionIsReported(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, producer := range []*kgo.Client{open, client, client} {
-			if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: "dead", Partition: 1, Headers: letterWith(newLetter...).Headers}).FirstErr(); err != nil {
+			if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: "dead", Partition: 1, Headers: letterWith(newDeadLetter...).Headers}).FirstErr(); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -196,7 +196,7 @@ func TestCompressedRecordsAreReadInBoundedPieces(t *testing.T) {
 		const batches = 12
 		for i := range batches {
 			err := errors.Join(client.BeginTransaction(),
-				client.ProduceSync(t.Context(), &kgo.Record{Topic: "dead", Value: make([]byte, 3<<20), Headers: letterWith(newLetter...).Headers}).FirstErr(),
+				client.ProduceSync(t.Context(), &kgo.Record{Topic: "dead", Value: make([]byte, 3<<20), Headers: letterWith(newDeadLetter...).Headers}).FirstErr(),
 				client.EndTransaction(t.Context(), i%2 == 1))
 			if err != nil {
 				t.Fatal(err)

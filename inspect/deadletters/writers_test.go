@@ -59,22 +59,22 @@ func TestRecordsThatOtherProgramsWrote(t *testing.T) {
 			t.Fatalf("%s: got %d records, want %d", name, len(records), len(test.errors))
 		}
 		for i, r := range records {
-			letter := deadletters.Read(r)
-			got, _ := json.Marshal(letter)
-			if !strings.HasPrefix(text(letter.Error), test.errors[i]) || strings.Contains(text(letter.Error), "\t") || text(letter.Group) != test.group {
+			record := deadletters.Read(r)
+			got, _ := json.Marshal(record)
+			if !strings.HasPrefix(text(record.Error), test.errors[i]) || strings.Contains(text(record.Error), "\t") || text(record.Group) != test.group {
 				t.Errorf("%s %d: got %s, want group %s and error %q", name, i, got, test.group, test.errors[i])
 			}
-			if o := letter.Origin; name == "streams" && i == 4 {
+			if o := record.Origin; name == "streams" && i == 4 {
 				if o != nil {
 					t.Errorf("a punctuator's failure: got %s, want no origin", got)
 				}
 			} else if o == nil || o.Topic != test.topic || o.Partition == nil || *o.Partition != 0 || o.Offset == nil || *o.Offset != int64(i) || o.Time == nil {
 				t.Errorf("%s %d: got %s, want origin %s:0:%d with a timestamp", name, i, got, test.topic, i)
 			}
-			if !strings.Contains(letter.StackTrace(), "\n\tat ") {
-				t.Errorf("%s %d: got stack trace %q, want frames", name, i, letter.StackTrace())
+			if !strings.Contains(record.StackTrace(), "\n\tat ") {
+				t.Errorf("%s %d: got stack trace %q, want frames", name, i, record.StackTrace())
 			}
-			if own := letter.Headers(); letter.Origin != nil && (len(own) != 1 || own[0].Key != "trace") {
+			if own := record.Headers(); record.Origin != nil && (len(own) != 1 || own[0].Key != "trace") {
 				t.Errorf("%s %d: got original headers %q, want only trace", name, i, own)
 			}
 		}

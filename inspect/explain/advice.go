@@ -29,88 +29,88 @@ const minRepeats = 3
 
 // unlessOften softens the advice for a rare event, which may have a harmless
 // explanation.
-func unlessOften(often bool, ordinary, do string) string {
+func unlessOften(often bool, ordinary, remedy string) string {
 	if often {
-		return do
+		return remedy
 	}
-	return fmt.Sprintf("Nothing, if %s. Otherwise: %s", ordinary, lowerFirst(do))
+	return fmt.Sprintf("Nothing, if %s. Otherwise: %s", ordinary, lowerFirst(remedy))
 }
 
 // Advice for members that leave and return.
 var (
-	doFindCrash = advice{
+	adviceFindCrash = advice{
 		consumers:  "Check that member's logs from just before it leaves. Either it keeps restarting or failing (a crash loop, a liveness probe, a handler error), or it takes too long between polls. In that case a Java consumer leaves the group (max.poll.interval.ms), and so does a groupkit member with StallLeave (member.Config.StallTimeout).",
 		candidates: "Check that candidate's logs from just before it leaves: it keeps restarting or failing (a crash loop, a liveness probe, an error in its work as leader).",
 		connect:    "Check that worker's logs from just before it leaves: it keeps restarting or failing (a crash loop, a liveness probe, too little memory for its tasks).",
 		streams:    "Check that instance's logs from just before it leaves. Either it keeps restarting or failing (a crash loop, a liveness probe, an uncaught exception), or it takes too long between polls (max.poll.interval.ms).",
 	}
-	doBeStaticMeanwhile = advice{
+	adviceBeStaticMeanwhile = advice{
 		consumers: "Until that is fixed, avoid these rebalances with static membership (group.instance.id, kgo.InstanceID) and a session timeout longer than a restart.",
 		connect:   "Until that is fixed, its connectors and tasks stay unassigned for up to scheduled.rebalance.max.delay.ms (5 minutes by default), and then move to other workers.",
 		streams:   "Until that is fixed, avoid these rebalances with static membership (group.instance.id) and a session.timeout.ms longer than a restart.",
 	}
-	doBeStatic = advice{
+	adviceBeStatic = advice{
 		consumers:  "Nothing, if this was a deployment. To avoid its rebalances, use static membership: give each member an instance id that survives restarts (group.instance.id, kgo.InstanceID), and a session timeout longer than a restart. A restart then moves no partitions.",
 		candidates: "Nothing, if this was a deployment. Each restart of a candidate causes a rebalance, during which the leader keeps its term. Restart the leader last, so that its work moves only once.",
 		connect:    "Nothing, if this was a deployment. A worker that returns within scheduled.rebalance.max.delay.ms (5 minutes by default) gets its connectors and tasks back. If a restart takes longer, raise that setting.",
 		streams:    "Nothing, if this was a deployment. To avoid its rebalances, use static membership: give each instance a group.instance.id that survives restarts, and a session.timeout.ms longer than a restart. A restart then moves no tasks.",
 	}
-	doBeStaticInPlace = advice{
+	adviceBeStaticInPlace = advice{
 		consumers: "Nothing, if this was a deployment. To avoid its rebalances, use static membership: let each new member reuse the instance id of the member that it replaces (group.instance.id, kgo.InstanceID), such as a StatefulSet pod name, with a session timeout longer than a restart. Alternatively, replace more members at a time.",
 	}
-	doLeaveAtStop = advice{
+	adviceLeaveAtStop = advice{
 		consumers: "Nothing, if this was a deployment. However, the group waited for a session timeout each time. To avoid that, shut down gracefully: close the client on SIGTERM, and allow enough time before the process is killed (the pod's terminationGracePeriodSeconds). If these members were not restarted on purpose, check their logs: they may have crashed, or their hosts may have paused.",
 		connect:   "Nothing, if this was a deployment. However, the cluster waited for a session timeout each time. To avoid that, allow enough time for a graceful shutdown (the pod's terminationGracePeriodSeconds). If these workers were not restarted on purpose, check their logs: they may have crashed.",
 	}
-	doCheckThatOften = "If you do not deploy that often, check these members' logs from just before they leave: they may be crashing."
+	adviceCheckThatOften = "If you do not deploy that often, check these members' logs from just before they leave: they may be crashing."
 
-	doNothingIfPlanned = "Nothing, if that was a planned restart."
+	adviceNothingIfPlanned = "Nothing, if that was a planned restart."
 
-	doStayStatic = "A static member restarts without a rebalance only if it stops without leaving the group, and returns within its session timeout."
+	adviceStayStatic = "A static member restarts without a rebalance only if it stops without leaving the group, and returns within its session timeout."
 
-	doNothingForRestart = advice{
-		consumers:  doNothingIfPlanned + " To restart without rebalances, use static membership (group.instance.id, kgo.InstanceID) and a session timeout longer than a restart.",
-		candidates: doNothingIfPlanned,
-		connect:    doNothingIfPlanned,
-		streams:    doNothingIfPlanned + " To restart without rebalances, use static membership (group.instance.id) and a session.timeout.ms longer than a restart.",
+	adviceNothingForRestart = advice{
+		consumers:  adviceNothingIfPlanned + " To restart without rebalances, use static membership (group.instance.id, kgo.InstanceID) and a session timeout longer than a restart.",
+		candidates: adviceNothingIfPlanned,
+		connect:    adviceNothingIfPlanned,
+		streams:    adviceNothingIfPlanned + " To restart without rebalances, use static membership (group.instance.id) and a session.timeout.ms longer than a restart.",
 	}
-	doObserveDeparture = "It is unknown whether the member leaves, or is evicted because it is slow or misses heartbeats. Observe the group for a minute or more while it happens (--for 2m)."
+	adviceObserveDeparture = "It is unknown whether the member leaves, or is evicted because it is slow or misses heartbeats. Observe the group for a minute or more while it happens (--for 2m)."
 
-	doCheckDeparture = "Otherwise, check the member's logs from just before it went away."
+	adviceCheckDeparture = "Otherwise, check the member's logs from just before it went away."
 
-	doNothingForJob = "Nothing, if this is a job, a console consumer or an autoscaled instance that runs only occasionally. Otherwise: "
+	adviceNothingForJob = "Nothing, if this is a job, a console consumer or an autoscaled instance that runs only occasionally. Otherwise: "
 )
 
 // Advice for unresponsive or slow members.
 var (
-	doKeepSession = advice{
+	adviceKeepSession = advice{
 		consumers: "Find out why the member stopped sending heartbeats: a crash or kill, a host or GC pause, the network, or a slow assignor if it was the group leader. If such pauses are normal, raise the session timeout (session.timeout.ms, kgo.SessionTimeout; at most the brokers' group.max.session.timeout.ms). Close the client on shutdown, so that the member leaves immediately.",
 		connect:   "Find out why the worker stopped sending heartbeats: a crash or kill, a host or GC pause, or the network. If such pauses are normal, raise the workers' session.timeout.ms (10 seconds by default).",
 		streams:   "Find out why the instance stopped sending heartbeats: a crash or kill, a host or GC pause, or the network. A normal shutdown looks the same, because Kafka Streams does not leave the group unless CloseOptions tell it to. If such pauses are normal, raise session.timeout.ms.",
 	}
-	doKeepSessionOfGroup = advice{
+	adviceKeepSessionOfGroup = advice{
 		consumers: "Find out why the member stopped sending heartbeats: a crash or kill, a host or GC pause, or the network. If such pauses are normal, raise the group's session timeout (consumer.session.timeout.ms, set with kafka-configs.sh --entity-type groups; at most the brokers' group.consumer.max.session.timeout.ms). Close the client on shutdown, so that the member leaves immediately.",
 		streams:   "Find out why the instance stopped sending heartbeats: a crash or kill, a host or GC pause, or the network. If such pauses are normal, raise the group's session timeout (streams.session.timeout.ms, set with kafka-configs.sh --entity-type groups).",
 	}
-	doKeepStatic = advice{
+	adviceKeepStatic = advice{
 		consumers: "Set a session timeout longer than a restart of the static member (session.timeout.ms, kgo.SessionTimeout), or restart the member faster. If a static member stops permanently, remove it by its instance id instead of waiting for its session to expire (groupctl group remove-member, or Admin.removeMembersFromConsumerGroup in Java).",
 		streams:   "Set a session.timeout.ms longer than a restart of the instance, or restart it faster. If an instance stops permanently, close it with CloseOptions that make it leave the group.",
 	}
-	doKeepStaticOfGroup = advice{
+	adviceKeepStaticOfGroup = advice{
 		consumers: "Set a group session timeout longer than a restart of the static member (consumer.session.timeout.ms, set with kafka-configs.sh --entity-type groups), or restart the member faster.",
 		streams:   "Set a group session timeout longer than a restart of the instance (streams.session.timeout.ms, set with kafka-configs.sh --entity-type groups), or restart it faster.",
 	}
-	doRejoinSooner = advice{
+	adviceRejoinSooner = advice{
 		consumers:  "Make the member rejoin sooner. Process fewer records per poll (max.poll.records, the argument of kgo's PollRecords, member.Config.MaxBatch), or stop in-flight work when partitions are revoked (member.Config.DrainTimeout bounds that). With kgo.BlockRebalanceOnPoll, do not block rebalances for long. The group waits up to the longest rebalance timeout of its members (max.poll.interval.ms, kgo.RebalanceTimeout), so lower that to what processing needs.",
 		candidates: "Check that candidate's logs at that time: its process or its connection was too slow to rejoin.",
 		connect:    "Check that worker's logs at that time. A worker rejoins only after starting and stopping its connectors, so one slow connector delays the whole cluster. The other workers wait up to rebalance.timeout.ms (1 minute by default).",
 		streams:    "Make the instance rejoin sooner: process fewer records per poll (max.poll.records), or shorten slow calls in its processors. The group waits up to max.poll.interval.ms.",
 	}
-	doRevokeSooner = advice{
+	adviceRevokeSooner = advice{
 		consumers: "Make the member release revoked partitions sooner. Process fewer records per poll (max.poll.records, the argument of kgo's PollRecords, member.Config.MaxBatch), or stop in-flight work when partitions are revoked (member.Config.DrainTimeout bounds that). The group waits up to the member's rebalance timeout (max.poll.interval.ms, kgo.RebalanceTimeout).",
 		streams:   "Make the instance release revoked tasks sooner: process fewer records per poll (max.poll.records). The group waits up to max.poll.interval.ms.",
 	}
-	doAssignFaster = advice{
+	adviceAssignFaster = advice{
 		consumers: "Speed up the leader's assignor, including any requests that it makes: the whole group waits for it. The leader sends no heartbeats in the meantime, so it is evicted if the assignor takes longer than its session timeout (session.timeout.ms, kgo.SessionTimeout). A groupkit leader sends a safe fallback assignment after member.HooksConfig.PlanTimeout, by default a third of the session timeout.",
 		connect:   "Check the leader's logs at that time, and whether its host is overloaded: the whole cluster waits for its assignment.",
 		streams:   "Check the leader's logs at that time. Its assignor fetches the end offsets of changelog topics and creates missing topics, so slow brokers slow it down. The whole group waits for its assignment.",
@@ -119,110 +119,110 @@ var (
 
 // Advice for incompatible members.
 var (
-	doRepair = advice{
+	adviceRepair = advice{
 		consumers: "Stop or fix these members: check that their client library, version and assignor are compatible with the group. A groupkit leader isolates such members, so that the others can continue.",
 	}
-	doCheckBeforeReturn = advice{
+	adviceCheckBeforeReturn = advice{
 		consumers: "Nothing, unless it returns. Before it does, check that its client library, version and assignor are compatible with the group.",
 	}
-	doAgree = advice{
+	adviceAgree = advice{
 		consumers: "Give all members the same protocol type and at least one common assignor (partition.assignment.strategy, kgo.Balancers, member.HooksConfig.Protocols). To change the assignor, deploy twice: first with both, then without the old one.",
 		connect:   "Give this client its own group.id: the group belongs to a Kafka Connect cluster. If the client is a worker, check that connect.protocol is the same on all workers.",
 		streams:   "Give this client its own group id: the group belongs to a Kafka Streams application, whose application.id is the group id.",
 	}
-	doPreferTheSame = advice{
+	advicePreferTheSame = advice{
 		consumers: "Give all members the same assignors in the same order (partition.assignment.strategy, kgo.Balancers, member.HooksConfig.Protocols). Among the assignors that all members support, the group uses the one that most members prefer.",
 		connect:   "Set the same connect.protocol for all workers.",
 	}
-	doRenameElection = "Give the election a name that no other group uses (the first argument of member.Elect). This name belongs to a different kind of group, and a group cannot mix kinds of members."
+	adviceRenameElection = "Give the election a name that no other group uses (the first argument of member.Elect). This name belongs to a different kind of group, and a group cannot mix kinds of members."
 
-	doRenameConsumers = "Give the consumers their own group id (group.id, kgo.ConsumerGroup), or rename the election (member.Elect) that uses this one. Consumers cannot join an election."
+	adviceRenameConsumers = "Give the consumers their own group id (group.id, kgo.ConsumerGroup), or rename the election (member.Elect) that uses this one. Consumers cannot join an election."
 
-	doGiveOwnInstance = "Give each process its own instance id (group.instance.id, kgo.InstanceID), for example from its pod ordinal, and make sure that a process has exited before its replacement starts."
+	adviceGiveOwnInstance = "Give each process its own instance id (group.instance.id, kgo.InstanceID), for example from its pod ordinal, and make sure that a process has exited before its replacement starts."
 
-	doFinishMigration = "Finish the migration. Either move the remaining members to KIP-848 (group.protocol=consumer; kgo.ServerSideBalancer as the only balancer; member.Config.GroupProtocol), or move all members back to the classic protocol."
+	adviceFinishMigration = "Finish the migration. Either move the remaining members to KIP-848 (group.protocol=consumer; kgo.ServerSideBalancer as the only balancer; member.Config.GroupProtocol), or move all members back to the classic protocol."
 
-	doAllowMigration = "A classic group accepts KIP-848 members only if none of its assignments has user data, and the brokers allow it (group.consumer.migration.policy). A groupkit leader sends user data for member.HooksConfig.Announce, for assign.Plan.Data and during warm-ups. If Announce is meant to keep the group classic, move the rejected client to the classic protocol. To migrate, call SetAnnounce(false) on every member, and use an assignor that sets no Plan.Data. Kafka Streams and some assignors of other clients also send user data: change the assignor first, or stop all members and restart them with the new protocol. Groups of other protocol types, such as elections and Kafka Connect, never accept KIP-848 members."
+	adviceAllowMigration = "A classic group accepts KIP-848 members only if none of its assignments has user data, and the brokers allow it (group.consumer.migration.policy). A groupkit leader sends user data for member.HooksConfig.Announce, for assign.Plan.Data and during warm-ups. If Announce is meant to keep the group classic, move the rejected client to the classic protocol. To migrate, call SetAnnounce(false) on every member, and use an assignor that sets no Plan.Data. Kafka Streams and some assignors of other clients also send user data: change the assignor first, or stop all members and restart them with the new protocol. Groups of other protocol types, such as elections and Kafka Connect, never accept KIP-848 members."
 )
 
 // Advice for topic changes, healthy groups and missing data.
 var (
-	doSubscribeAlike = advice{
+	adviceSubscribeAlike = advice{
 		consumers: "Give all members the same subscription, and change it in a single deployment. A regex subscription (a Pattern in Java, kgo.ConsumeRegex) changes whenever a matching topic is created or deleted: use a narrower pattern, or list the topics.",
 		streams:   "Deploy the same topology to all instances, and change it in one deployment. If the topology reads topics by pattern, it changes whenever a matching topic is created or deleted.",
 	}
-	doExpectPartitions = "Nothing, if partitions were added on purpose: the group needs one rebalance to assign them. If that is disruptive, add partitions at a time when the group can pause."
+	adviceExpectPartitions = "Nothing, if partitions were added on purpose: the group needs one rebalance to assign them. If that is disruptive, add partitions at a time when the group can pause."
 
-	doReadLogs = advice{
+	adviceReadLogs = advice{
 		consumers: "Check the members' logs at these times, or pass them with --events. A member triggers a rebalance when its subscription or metadata changes, when it is the leader and sees that topics changed, and when it rejoins after an error.",
 		connect:   "Check the workers' logs at these times.",
 		streams:   "Check the instances' logs at these times.",
 	}
-	doNothing = "Nothing."
+	adviceNoAction = "Nothing."
 
-	doSlowAutoscaler = "Nothing, unless an autoscaler adds and removes members that often. In that case, lengthen its cooldown."
+	adviceSlowAutoscaler = "Nothing, unless an autoscaler adds and removes members that often. In that case, lengthen its cooldown."
 
-	doFindTrigger = advice{
+	adviceFindTrigger = advice{
 		consumers: "Extra rebalances are normal while members hand over partitions in a deployment. If there was none, find out what triggers rebalances that often: the evidence has the leader's reasons.",
 		connect:   "Find out which connectors are created, changed, restarted or deleted that often: each change causes a rebalance.",
 		streams:   "Kafka Streams rebalances every probing.rebalance.interval.ms (10 minutes by default) while warmup replicas restore state. If that never ends, check the lag of the warmup replicas, and raise max.warmup.replicas.",
 	}
-	doAwaitDeployment = "Nothing, if members were just deployed or added: the group becomes stable soon after the last one joins. Otherwise observe it for longer (--for 2m)."
+	adviceAwaitDeployment = "Nothing, if members were just deployed or added: the group becomes stable soon after the last one joins. Otherwise observe it for longer (--for 2m)."
 
-	doObserveWithLogs = advice{
+	adviceObserveWithLogs = advice{
 		consumers: "Observe the group for longer (--for 2m), and pass its members' logs (--events): one member is slow, or keeps rejoining.",
 		connect:   "Observe the group for longer (--for 2m), and check the workers' logs: one worker is slow, or keeps rejoining.",
 		streams:   "Observe the group for longer (--for 2m), and check the instances' logs: one instance is slow, or keeps rejoining.",
 	}
-	doCheckName = "Check its name, and whether a member ever joined it."
+	adviceCheckName = "Check its name, and whether a member ever joined it."
 
-	doStartMembers = "Start its members. If they should be running, check their logs: the coordinator does not show rejected members."
+	adviceStartMembers = "Start its members. If they should be running, check their logs: the coordinator does not show rejected members."
 
-	doStartAgain = "Nothing, if its members were stopped on purpose. Otherwise start them. If they should be running, check their logs: the coordinator does not show rejected members."
+	adviceStartAgain = "Nothing, if its members were stopped on purpose. Otherwise start them. If they should be running, check their logs: the coordinator does not show rejected members."
 
-	doAllowLog = "Observe the group for longer (--for 2m), grant READ on the topic __consumer_offsets, or pass its members' logs (--events)."
+	adviceAllowLog = "Observe the group for longer (--for 2m), grant READ on the topic __consumer_offsets, or pass its members' logs (--events)."
 
-	doWatch = "Observe the group for longer (--for 2m)."
+	adviceWatch = "Observe the group for longer (--for 2m)."
 
-	doReadThose = "Check those members' logs at these times."
+	adviceReadThose = "Check those members' logs at these times."
 )
 
-var doFindHoldUp = advice{
+var adviceFindHoldUp = advice{
 	consumers: "Find the member that holds up the rebalance: observe the group for longer (--for 2m), and pass its members' logs (--events). Restart that member, or wait until the rebalance timeout evicts it. Skipping records does not help.",
 	streams:   "Find the instance that holds up the rebalance: observe the group for longer (--for 2m), and check the instances' logs. Restart that instance, or wait until max.poll.interval.ms evicts it.",
 }
 
 // Advice for a lack of progress, and for offset resets.
 const (
-	doFindStall = "Check the owner's log (--events). The member may be failing, hanging, loading state, paused by the application, or committing rarely."
+	adviceFindStall = "Check the owner's log (--events). The member may be failing, hanging, loading state, paused by the application, or committing rarely."
 
-	doFindSilentStall = "The owner's log shows no lasting failure there. Check whether the application paused the partition (groupkit_handler_paused) before you restart the member, because a restart drops the pause. Otherwise the member may be hanging, loading state, or committing rarely."
+	adviceFindSilentStall = "The owner's log shows no lasting failure there. Check whether the application paused the partition (groupkit_handler_paused) before you restart the member, because a restart drops the pause. Otherwise the member may be hanging, loading state, or committing rarely."
 
-	doFindShared = "Look for a cause that the partitions share, such as a database or service that is down, in the members' logs (--events). Skipping records does not help."
+	adviceFindShared = "Look for a cause that the partitions share, such as a database or service that is down, in the members' logs (--events). Skipping records does not help."
 
-	doFixReported = "Fix the problem that the member reports."
+	adviceFixReported = "Fix the problem that the member reports."
 
-	doFixShared = "Fix the problem that the member reports, such as a database or service that is down. Skipping records does not help."
+	adviceFixShared = "Fix the problem that the member reports, such as a database or service that is down. Skipping records does not help."
 
-	doFindCrashOnRecord = "Check the members' logs from just before they go away. If that began with a deployment, roll it back. Otherwise one record may be crashing them."
+	adviceFindCrashOnRecord = "Check the members' logs from just before they go away. If that began with a deployment, roll it back. Otherwise one record may be crashing them."
 
-	doFindCommit = "Check the owner's log: it is stuck before its first commit, or commits are disabled (enable.auto.commit, kgo.DisableAutoCommit). If it stores its offsets elsewhere, Kafka cannot show its progress: exclude the group from the exporter (--exclude)."
+	adviceFindCommit = "Check the owner's log: it is stuck before its first commit, or commits are disabled (enable.auto.commit, kgo.DisableAutoCommit). If it stores its offsets elsewhere, Kafka cannot show its progress: exclude the group from the exporter (--exclude)."
 
-	doConfirmStall = "If the members have just started or commit rarely, observe the group for longer (--for 2m)."
+	adviceConfirmStall = "If the members have just started or commit rarely, observe the group for longer (--for 2m)."
 
-	doFindProducer = "Restart the transactional producer of that topic, or wait for its transaction.timeout.ms. To see its name, grant READ on the topic and DESCRIBE on transactional ids. If it has none even then, the transaction may be hanging: confirm that with kafka-transactions.sh find-hanging before you abort it, which discards its records."
+	adviceFindProducer = "Restart the transactional producer of that topic, or wait for its transaction.timeout.ms. To see its name, grant READ on the topic and DESCRIBE on transactional ids. If it has none even then, the transaction may be hanging: confirm that with kafka-transactions.sh find-hanging before you abort it, which discards its records."
 
-	doAddCapacity = "Add members, raise member.Config.Concurrency, or speed up the handler. AutoBalance can move partitions only to members with spare capacity. To preview more members, run groupctl plan with --add-members."
+	adviceAddCapacity = "Add members, raise member.Config.Concurrency, or speed up the handler. AutoBalance can move partitions only to members with spare capacity. To preview more members, run groupctl plan with --add-members."
 
-	doSplitPartition = "Adding members does not help, because a partition has only one owner. Handle its keys concurrently (member.ByKey, member.Config.Concurrency), handle records in batches (member.Config.MaxBatch), speed up the handler, or spread the keys over more partitions."
+	adviceSplitPartition = "Adding members does not help, because a partition has only one owner. Handle its keys concurrently (member.ByKey, member.Config.Concurrency), handle records in batches (member.Config.MaxBatch), speed up the handler, or spread the keys over more partitions."
 
-	doCatchUp = "Find the lagging partitions (groupctl group describe --partitions). If most of them lag, speed up the handler, or add members if each has several partitions and is at its capacity. If only one lags, look for slow records or a hot key."
+	adviceCatchUp = "Find the lagging partitions (groupctl group describe --partitions). If most of them lag, speed up the handler, or add members if each has several partitions and is at its capacity. If only one lags, look for slow records or a hot key."
 
-	doConfirmGrowth = "Observe the group for longer (--for 1m): lag also grows between commits, in a burst and during a rebalance."
+	adviceConfirmGrowth = "Observe the group for longer (--for 1m): lag also grows between commits, in a burst and during a rebalance."
 
-	doFixWarmUp = "Fix or stop that member, and pause the deployment. Its log (--events) shows why its open function fails or does not return. The current owners keep consuming in the meantime, but the partitions may move to that member when they stop."
+	adviceFixWarmUp = "Fix or stop that member, and pause the deployment. Its log (--events) shows why its open function fails or does not return. The current owners keep consuming in the meantime, but the partitions may move to that member when they stop."
 
-	doNothingForReset = "Nothing, if the reset was intended (groupctl group reset --live). If it skipped a failing record, check in the owner's log (--events) that the next record succeeds."
+	adviceNothingForReset = "Nothing, if the reset was intended (groupctl group reset --live). If it skipped a failing record, check in the owner's log (--events) that the next record succeeds."
 )
 
 // Advice for failed checks.

@@ -26,22 +26,22 @@ func loggedRebalances(from float64, first, n int32, every float64, ids ...string
 }
 
 func joining(seconds float64, id string) Observation {
-	return said(seconds, MemberEvent{
+	return loggedEvent(seconds, MemberEvent{
 		Member: id, Kind: "joining", Topics: []string{"orders"},
 		SessionTimeout: watch.Millis(45 * time.Second), RebalanceTimeout: watch.Millis(time.Minute),
 	})
 }
 
 func assigned(seconds float64, id string, generation int32) Observation {
-	return said(seconds, MemberEvent{Member: id, Kind: "assigned", Protocol: "range", Generation: generation})
+	return loggedEvent(seconds, MemberEvent{Member: id, Kind: "assigned", Protocol: "range", Generation: generation})
 }
 
 type ambiguousCase struct {
-	name  string
-	seen  [][]Observation
-	cause Cause
-	sure  Sureness
-	says  string
+	name       string
+	seen       [][]Observation
+	cause      Cause
+	confidence Sureness
+	says       string
 }
 
 func ambiguousCases() []ambiguousCase {
@@ -56,9 +56,11 @@ func ambiguousCases() []ambiguousCase {
 	for g := range int32(10) {
 		when := 10 + float64(g)*3
 		failed = append(failed, joining(when, "a-1"), joining(when+0.1, "b-1"),
-			said(when+0.2, MemberEvent{Member: "a-1", Kind: "elected", Protocol: "range", Generation: 2 + g}), said(when+0.2, MemberEvent{Member: "b-1", Kind: "syncing", Protocol: "range", Generation: 2 + g}))
+			loggedEvent(when+0.2, MemberEvent{Member: "a-1", Kind: "elected", Protocol: "range", Generation: 2 + g}), loggedEvent(when+0.2, MemberEvent{Member: "b-1", Kind: "syncing", Protocol: "range", Generation: 2 + g}))
 	}
-	rejected := func(text string) Observation { return said(3, MemberEvent{ClientID: "x", Kind: "lost", Error: text}) }
+	rejected := func(text string) Observation {
+		return loggedEvent(3, MemberEvent{ClientID: "x", Kind: "lost", Error: text})
+	}
 	return []ambiguousCase{
 		{
 			"most members learn of a rebalance late", [][]Observation{
@@ -118,8 +120,8 @@ func TestAmbiguousMemberLogsBlameNobody(t *testing.T) {
 				seen = append(seen, some...)
 			}
 			d := Diagnose("g", seen, Limits{})
-			if v := d.Verdicts[0]; v.Cause != test.cause || v.Sure != test.sure || !strings.Contains(v.Says, test.says) {
-				t.Errorf("want %s (%s) saying %q first, got %+v", test.cause, test.sure, test.says, d.Verdicts)
+			if v := d.Verdicts[0]; v.Cause != test.cause || v.Sure != test.confidence || !strings.Contains(v.Says, test.says) {
+				t.Errorf("want %s (%s) saying %q first, got %+v", test.cause, test.confidence, test.says, d.Verdicts)
 			}
 			for _, v := range d.Verdicts[1:] {
 				if v.Sure != Possible {

@@ -27,9 +27,9 @@ func (obs *observations) slowAssignorRuns() []assignorRun {
 			continue
 		}
 		switch s.Kind {
-		case "elected":
+		case eventElected:
 			elected[s.Member] = assignorRun{s.Member, s.Generation, o.At, o.At}
-		case "planned":
+		case eventPlanned:
 			p, ok := elected[s.Member]
 			delete(elected, s.Member)
 			p.to = o.At
@@ -68,14 +68,14 @@ func (c departureClassifier) wasAssigning(d *departure) bool {
 	if w == nil || leader == nil || *leader != d.member.ID || session == 0 || w.assignorFails() || w.completing() < session*8/10 {
 		return false
 	}
-	d.how, d.sure = howExpired, Likely
-	d.quote(w.from, SourcePoll, fmt.Sprintf("all members had joined; the group waited for the assignment from its leader, %s, for at least %s and continued without it; its session timeout is %s", named(d.member.MemberRef), about.Duration(w.completing()), about.Duration(session)))
+	d.kind, d.confidence = departureExpired, Likely
+	d.addEvidence(w.from, SourcePoll, fmt.Sprintf("all members had joined; the group waited for the assignment from its leader, %s, for at least %s and continued without it; its session timeout is %s", memberName(d.member.MemberRef), about.Duration(w.completing()), about.Duration(session)))
 	return true
 }
 
 // detectSlowAssignments finds slow assignor runs.
 func detectSlowAssignments(h *history) []*finding {
-	v := find(SlowPlan, Certain, "")
+	verdict := newFinding(SlowPlan, Certain, "")
 	involved := map[string]watch.MemberRef{}
 	var longest time.Duration
 	plans := 0
@@ -85,16 +85,16 @@ func detectSlowAssignments(h *history) []*finding {
 		}
 		longest = max(longest, r.assignTime)
 		plans++
-		v.Prolongs++
+		verdict.Prolongs++
 		leader := "the leader"
 		if r.after.Leader != nil {
-			if m := r.is(*r.after.Leader); m != nil {
+			if m := r.memberAfter(*r.after.Leader); m != nil {
 				involved[m.ID] = m.MemberRef
-				v.late = append(v.late, delay{m.ID, Span{r.at.Add(-r.assignTime), r.at}})
-				leader = named(m.MemberRef)
+				verdict.late = append(verdict.late, delay{m.ID, Span{r.at.Add(-r.assignTime), r.at}})
+				leader = memberName(m.MemberRef)
 			}
 		}
-		v.quote(r.at, r.source, fmt.Sprintf("%s: the assignment from %[3]s arrived %[2]s after all members had joined", generationOf(r), about.Duration(r.assignTime), leader))
+		verdict.addEvidence(r.at, r.source, fmt.Sprintf("%s: the assignment from %[3]s arrived %[2]s after all members had joined", generationOf(r), about.Duration(r.assignTime), leader))
 	}
 	for _, p := range h.assignorRuns {
 		if slices.ContainsFunc(h.rebalances, func(r *rebalance) bool {
@@ -104,10 +104,10 @@ func detectSlowAssignments(h *history) []*finding {
 		}
 		ref := refOf(*h.eventsBy[p.member][0].Said)
 		involved[p.member] = ref
-		v.late = append(v.late, delay{p.member, Span{p.from, p.to}})
+		verdict.late = append(verdict.late, delay{p.member, Span{p.from, p.to}})
 		longest = max(longest, p.to.Sub(p.from))
 		plans++
-		v.quote(p.from, SourceMember, fmt.Sprintf("%s took %[3]s to compute the assignment of generation %[2]d, according to its log", named(ref), p.generation, about.Duration(p.to.Sub(p.from))))
+		verdict.addEvidence(p.from, SourceMember, fmt.Sprintf("%s took %[3]s to compute the assignment of generation %[2]d, according to its log", memberName(ref), p.generation, about.Duration(p.to.Sub(p.from))))
 	}
 	if !slices.ContainsFunc(h.waits, wait.assignorFails) {
 		for _, w := range h.waits {
@@ -120,15 +120,15 @@ func detectSlowAssignments(h *history) []*finding {
 			}
 			longest = max(longest, w.completing())
 			plans++
-			v.Sure = Likely
-			v.quote(w.from, SourcePoll, fmt.Sprintf("all members have joined, and the group has waited for the leader's assignment for at least %s", about.Duration(w.completing())))
+			verdict.Sure = Likely
+			verdict.addEvidence(w.from, SourcePoll, fmt.Sprintf("all members have joined, and the group has waited for the leader's assignment for at least %s", about.Duration(w.completing())))
 		}
 	}
 	if plans == 0 {
 		return nil
 	}
-	v.Members = sortedRefs(involved)
-	v.Do = unlessOften(plans >= minRepeats, "this is rare", h.advise(doAssignFaster))
-	v.Says = fmt.Sprintf("The leader took up to %s to compute the assignment, %s.", about.Duration(longest), times(plans))
-	return []*finding{v}
+	verdict.Members = sortedRefs(involved)
+	verdict.Do = unlessOften(plans >= minRepeats, "this is rare", h.advise(adviceAssignFaster))
+	verdict.Says = fmt.Sprintf("The leader took up to %s to compute the assignment, %s.", about.Duration(longest), times(plans))
+	return []*finding{verdict}
 }

@@ -26,7 +26,7 @@ func (r *rebalance) loadBalancer() *watch.Member {
 			continue
 		}
 		// Without topics, the earlier metadata is unknown, and so is the earlier count.
-		if was := r.was(m.ID); was != nil && was.Topics != nil && m.LoadRebalances > was.LoadRebalances {
+		if previous := r.memberBefore(m.ID); previous != nil && previous.Topics != nil && m.LoadRebalances > previous.LoadRebalances {
 			return m
 		}
 	}
@@ -35,27 +35,27 @@ func (r *rebalance) loadBalancer() *watch.Member {
 
 // describeForLoad describes a rebalance that has a loadBalancer.
 func (r *rebalance) describeForLoad() string {
-	text := "the same members; AutoBalance on " + named(r.loadBalancer().MemberRef) + " triggered it"
+	text := "the same members; AutoBalance on " + memberName(r.loadBalancer().MemberRef) + " triggered it"
 	var relieved []watch.MemberRef
 	for _, m := range r.before.Members {
-		if is := r.is(m.ID); is != nil && is.Assigned != nil && losesPartitions(m, *is) {
+		if current := r.memberAfter(m.ID); current != nil && current.Assigned != nil && losesPartitions(m, *current) {
 			relieved = append(relieved, m.MemberRef)
 		}
 	}
 	if len(relieved) == 0 { // they move after a warm-up
 		return text
 	}
-	return fmt.Sprintf("%s, and took partitions from %s", text, namedAll(relieved))
+	return fmt.Sprintf("%s, and took partitions from %s", text, memberNames(relieved))
 }
 
-func losesPartitions(was, is watch.Member) bool {
+func losesPartitions(previous, current watch.Member) bool {
 	kept := map[partition]bool{}
-	for _, tp := range is.Assigned {
+	for _, tp := range current.Assigned {
 		for _, p := range tp.Partitions {
 			kept[partition{tp.Topic, p}] = true
 		}
 	}
-	return slices.ContainsFunc(was.Assigned, func(tp watch.TopicPartitions) bool {
+	return slices.ContainsFunc(previous.Assigned, func(tp watch.TopicPartitions) bool {
 		return slices.ContainsFunc(tp.Partitions, func(p int32) bool { return !kept[partition{tp.Topic, p}] })
 	})
 }

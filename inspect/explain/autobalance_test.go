@@ -40,7 +40,7 @@ func loadCases() []loadCase {
 	reason := func(detail string) []Observation {
 		return slices.Concat(loggedRebalances(0, 1, 1, 1, "a-1", "b-1"), []Observation{
 			joining(20, "a-1"), joining(20.1, "b-1"),
-			said(20.3, MemberEvent{Member: "a-1", Kind: "planned", Protocol: "range", Generation: 2, Causes: []MemberEventCause{{Kind: "forced", Detail: detail}}}),
+			loggedEvent(20.3, MemberEvent{Member: "a-1", Kind: "planned", Protocol: "range", Generation: 2, Causes: []MemberEventCause{{Kind: "forced", Detail: detail}}}),
 			assigned(20.4, "a-1", 2), assigned(20.4, "b-1", 2),
 		})
 	}
@@ -70,7 +70,7 @@ func TestLoadRebalancesAreRecognizedAndNoFault(t *testing.T) {
 		if len(d.Verdicts) != 1 || v.Cause != c.cause || forLoad != c.forLoad {
 			t.Errorf("%s: got verdicts %+v and %d load rebalances, want only %s and %d", c.name, d.Verdicts, forLoad, c.cause, c.forLoad)
 		}
-		if v.Cause == Fine && (v.Do != doNothing || strings.Contains(v.Says, "AutoBalance") != (c.forLoad > 0)) {
+		if v.Cause == Fine && (v.Do != adviceNoAction || strings.Contains(v.Says, "AutoBalance") != (c.forLoad > 0)) {
 			t.Errorf("%s: got %q and the advice %q, want no advice, and AutoBalance named only if it triggered a rebalance", c.name, v.Says, v.Do)
 		}
 	}

@@ -19,35 +19,35 @@ const followWithin = 15 * time.Second
 // evidence, it looks for an assignor that has kept failing since a member
 // joined.
 func detectUnreadable(h *history) []*finding {
-	if v := detectUndecoded(h, true); v != nil {
-		return []*finding{v}
+	if verdict := detectUndecoded(h, true); verdict != nil {
+		return []*finding{verdict}
 	}
-	v := find(UnreadableMetadata, Certain, h.advise(doRepair))
+	verdict := newFinding(UnreadableMetadata, Certain, h.advise(adviceRepair))
 	for _, w := range h.waits {
 		if !w.assignorFails() {
 			continue
 		}
 		failedSyncs := w.failedSyncs()
-		v.Sure = Likely
+		verdict.Sure = Likely
 		isBrief := failedSyncs < minFailedSyncs && w.completing() < longUnsettled
 		mayBeSlowLeader := failedSyncs == 0 && !outlasts(h, w)
 		if isBrief || mayBeSlowLeader {
-			v.Sure = Possible
+			verdict.Sure = Possible
 		}
 		suspects := w.newcomers()
-		v.Members = sortedRefs(suspects)
+		verdict.Members = sortedRefs(suspects)
 		if failedSyncs == 0 {
-			v.quote(w.from, SourcePoll, fmt.Sprintf("all members had joined by then, but no assignment arrived for at least %s; a leader whose assignor ran that long would be evicted for missing heartbeats", about.Duration(w.completing())))
+			verdict.addEvidence(w.from, SourcePoll, fmt.Sprintf("all members had joined by then, but no assignment arrived for at least %s; a leader whose assignor ran that long would be evicted for missing heartbeats", about.Duration(w.completing())))
 		} else {
-			v.quote(w.from, SourcePoll, fmt.Sprintf("since then the group went from CompletingRebalance back to PreparingRebalance %s without becoming stable: members join, but the leader's assignor fails", times(w.failedSyncs())))
+			verdict.addEvidence(w.from, SourcePoll, fmt.Sprintf("since then the group went from CompletingRebalance back to PreparingRebalance %s without becoming stable: members join, but the leader's assignor fails", times(w.failedSyncs())))
 		}
 		if w.before != nil && len(suspects) > 0 {
-			v.quote(w.from, SourcePoll, fmt.Sprintf("it began when %s joined", namedAll(v.Members)))
-			v.Says = fmt.Sprintf("The leader's assignor has been failing since %s joined: most likely it cannot decode the metadata of %s.", namedAll(v.Members), plural(len(v.Members), "that member", "those members"))
+			verdict.addEvidence(w.from, SourcePoll, fmt.Sprintf("it began when %s joined", memberNames(verdict.Members)))
+			verdict.Says = fmt.Sprintf("The leader's assignor has been failing since %s joined: most likely it cannot decode the metadata of %s.", memberNames(verdict.Members), plural(len(verdict.Members), "that member", "those members"))
 		} else {
-			v.Says = "The leader's assignor keeps failing: most likely it cannot decode a member's metadata."
+			verdict.Says = "The leader's assignor keeps failing: most likely it cannot decode a member's metadata."
 		}
-		return []*finding{v}
+		return []*finding{verdict}
 	}
 	return nil
 }
@@ -102,20 +102,20 @@ func (w wait) newcomers() map[string]watch.MemberRef {
 // for their protocol. A completed migration is an ordinary rebalance.
 func detectBetweenTypes(h *history, ordinary *finding) []*finding {
 	found := mixedTypes(h)
-	by := ordinary
+	claimant := ordinary
 	if len(found) > 0 {
-		by = found[0]
+		claimant = found[0]
 	}
 	for _, r := range h.rebalances {
 		if r.before.Type != r.after.Type {
-			by.claim(r)
+			claimant.claim(r)
 		}
 	}
 	return found
 }
 
 func mixedTypes(h *history) []*finding {
-	v := find(BetweenTypes, Certain, doFinishMigration)
+	verdict := newFinding(BetweenTypes, Certain, adviceFinishMigration)
 	var mixed *Observation
 	flips := 0
 	var last string
@@ -123,11 +123,11 @@ func mixedTypes(h *history) []*finding {
 		o := &h.polls[i]
 		if last != "" && last != o.Look.Type {
 			flips++
-			v.quote(o.At, o.Source, fmt.Sprintf("the group's type changed from %s to %s", last, o.Look.Type))
+			verdict.addEvidence(o.At, o.Source, fmt.Sprintf("the group's type changed from %s to %s", last, o.Look.Type))
 		}
 		last = o.Look.Type
-		classic, modern := splitByProtocol(*o.Look)
-		if len(classic) > 0 && len(modern) > 0 {
+		classic, kip848 := splitByProtocol(*o.Look)
+		if len(classic) > 0 && len(kip848) > 0 {
 			mixed = o
 		} else if o.Look.Settled() {
 			mixed = nil
@@ -135,21 +135,21 @@ func mixedTypes(h *history) []*finding {
 	}
 	serverSide := h.serverSideEvents()
 	for _, o := range serverSide {
-		v.quote(o.At, SourceMember, fmt.Sprintf("%s, which uses the classic protocol, reported server-side assignment: a KIP-848 member had joined", named(refOf(*o.Said))))
+		verdict.addEvidence(o.At, SourceMember, fmt.Sprintf("%s, which uses the classic protocol, reported server-side assignment: a KIP-848 member had joined", memberName(refOf(*o.Said))))
 	}
 	if mixed == nil && len(h.polls) == 0 && len(serverSide) > 0 {
 		for _, o := range serverSide {
-			v.Members = append(v.Members, refOf(*o.Said))
+			verdict.Members = append(verdict.Members, refOf(*o.Said))
 		}
-		v.Says = fmt.Sprintf("The group is partly migrated: %s still %s the classic protocol, and others use KIP-848.", namedAll(v.Members), plural(len(v.Members), "uses", "use"))
-		return []*finding{v}
+		verdict.Says = fmt.Sprintf("The group is partly migrated: %s still %s the classic protocol, and others use KIP-848.", memberNames(verdict.Members), plural(len(verdict.Members), "uses", "use"))
+		return []*finding{verdict}
 	}
 	if mixed != nil {
-		classic, modern := splitByProtocol(*mixed.Look)
-		v.Members = classic
-		v.quote(mixed.At, mixed.Source, fmt.Sprintf("%d of %d members use the classic protocol: %s", len(classic), len(classic)+len(modern), namedAll(classic)))
-		v.Says = fmt.Sprintf("The group is partly migrated: %s still %s the classic protocol, and the others use KIP-848.", namedAll(classic), plural(len(classic), "uses", "use"))
-		return []*finding{v}
+		classic, kip848 := splitByProtocol(*mixed.Look)
+		verdict.Members = classic
+		verdict.addEvidence(mixed.At, mixed.Source, fmt.Sprintf("%d of %d members use the classic protocol: %s", len(classic), len(classic)+len(kip848), memberNames(classic)))
+		verdict.Says = fmt.Sprintf("The group is partly migrated: %s still %s the classic protocol, and the others use KIP-848.", memberNames(classic), plural(len(classic), "uses", "use"))
+		return []*finding{verdict}
 	}
 	var rejected time.Time
 	involved := map[string]watch.MemberRef{}
@@ -158,20 +158,20 @@ func mixedTypes(h *history) []*finding {
 			rejected = o.At
 			ref := refOf(*o.Said)
 			involved[cmp.Or(ref.ID, ref.ClientID)] = ref
-			v.quote(o.At, o.Source, fmt.Sprintf("%s was rejected: %s", named(refOf(*o.Said)), o.Said.Error))
+			verdict.addEvidence(o.At, o.Source, fmt.Sprintf("%s was rejected: %s", memberName(refOf(*o.Said)), o.Said.Error))
 		}
 	}
 	if len(involved) > 0 {
-		v.Sure = stillRejected(h, rejected)
-		v.Do = doAllowMigration
-		v.Members = sortedRefs(involved)
-		v.Says = fmt.Sprintf("The group does not accept KIP-848 members: %s, which %s that protocol, %s rejected.", namedAll(v.Members), plural(len(v.Members), "uses", "use"), plural(len(v.Members), "was", "were"))
-		return []*finding{v}
+		verdict.Sure = stillRejected(h, rejected)
+		verdict.Do = adviceAllowMigration
+		verdict.Members = sortedRefs(involved)
+		verdict.Says = fmt.Sprintf("The group does not accept KIP-848 members: %s, which %s that protocol, %s rejected.", memberNames(verdict.Members), plural(len(verdict.Members), "uses", "use"), plural(len(verdict.Members), "was", "were"))
+		return []*finding{verdict}
 	}
 	if flips >= 2 {
-		v.Sure = Likely
-		v.Says = fmt.Sprintf("The group changed its type %s: members of both protocols alternate.", times(flips))
-		return []*finding{v}
+		verdict.Sure = Likely
+		verdict.Says = fmt.Sprintf("The group changed its type %s: members of both protocols alternate.", times(flips))
+		return []*finding{verdict}
 	}
 	return nil
 }
@@ -184,24 +184,24 @@ func isRejectedForType(text string) bool {
 	return strings.Contains(text, "custom assignor") || isJoinRejected
 }
 
-func plural(n int, one, more string) string {
+func plural(n int, singular, more string) string {
 	if n == 1 {
-		return one
+		return singular
 	}
 	return more
 }
 
-func splitByProtocol(g watch.Group) (classic, modern []watch.MemberRef) {
+func splitByProtocol(g watch.Group) (classic, kip848 []watch.MemberRef) {
 	for _, m := range g.Members {
 		switch {
 		case m.Classic == nil:
 		case *m.Classic:
 			classic = append(classic, m.MemberRef)
 		default:
-			modern = append(modern, m.MemberRef)
+			kip848 = append(kip848, m.MemberRef)
 		}
 	}
-	return classic, modern
+	return classic, kip848
 }
 
 func refOf(s MemberEvent) watch.MemberRef {
@@ -230,7 +230,7 @@ func stillRejected(h *history, last time.Time) Sureness {
 func detectProtocols(h *history) []*finding {
 	var verdicts []*finding
 	rejected := map[string]watch.MemberRef{}
-	v := find(ProtocolMismatch, Certain, "")
+	verdict := newFinding(ProtocolMismatch, Certain, "")
 	fromElection, fromOthers := false, false
 	var last time.Time
 	for _, o := range h.events {
@@ -239,12 +239,12 @@ func detectProtocols(h *history) []*finding {
 			ref := refOf(*o.Said)
 			rejected[ref.ID+ref.ClientID] = ref
 			fromElection, fromOthers = fromElection || o.Said.inElection(), fromOthers || !o.Said.inElection()
-			v.quote(o.At, o.Source, fmt.Sprintf("%s was rejected: %s", named(ref), o.Said.Error))
+			verdict.addEvidence(o.At, o.Source, fmt.Sprintf("%s was rejected: %s", memberName(ref), o.Said.Error))
 		}
 	}
 	if len(rejected) > 0 {
-		v.Members = sortedRefs(rejected)
-		v.Do = adviceOnProtocols(h, fromElection)
+		verdict.Members = sortedRefs(rejected)
+		verdict.Do = adviceOnProtocols(h, fromElection)
 		group := ""
 		for _, o := range h.polls {
 			if o.Look.Assignor != nil {
@@ -252,28 +252,28 @@ func detectProtocols(h *history) []*finding {
 			}
 		}
 		if group != "" {
-			v.Evidence = append(v.Evidence, Evidence{At: h.polls[len(h.polls)-1].At.UTC(), Source: SourcePoll, Text: fmt.Sprintf("the group uses the protocol %q", group)})
+			verdict.Evidence = append(verdict.Evidence, Evidence{At: h.polls[len(h.polls)-1].At.UTC(), Source: SourcePoll, Text: fmt.Sprintf("the group uses the protocol %q", group)})
 		}
 		is, are := "is", "are"
-		v.Sure = stillRejected(h, last)
-		if v.Sure == Possible {
+		verdict.Sure = stillRejected(h, last)
+		if verdict.Sure == Possible {
 			is, are = "was", "were"
 		}
-		v.Says = upperFirst(fmt.Sprintf("%s %s rejected: %s no protocol in common with the group.", namedAll(v.Members), plural(len(v.Members), is, are), plural(len(v.Members), "it has", "they have")))
+		verdict.Says = upperFirst(fmt.Sprintf("%s %s rejected: %s no protocol in common with the group.", memberNames(verdict.Members), plural(len(verdict.Members), is, are), plural(len(verdict.Members), "it has", "they have")))
 		if fromElection && !fromOthers {
-			v.Says = upperFirst(fmt.Sprintf("%s %s rejected: the group with this name is not an election.", namedAll(v.Members), plural(len(v.Members), is, are)))
+			verdict.Says = upperFirst(fmt.Sprintf("%s %s rejected: the group with this name is not an election.", memberNames(verdict.Members), plural(len(verdict.Members), is, are)))
 		}
-		verdicts = append(verdicts, v)
+		verdicts = append(verdicts, verdict)
 	}
 	switches := 0
-	switched := find(ProtocolMismatch, Likely, h.advise(doPreferTheSame))
+	switched := newFinding(ProtocolMismatch, Likely, h.advise(advicePreferTheSame))
 	for _, r := range h.rebalances {
 		if r.before.Type != r.after.Type || r.before.Assignor == nil || r.after.Assignor == nil || *r.before.Assignor == *r.after.Assignor {
 			continue
 		}
 		switches++
 		switched.claim(r)
-		switched.quote(r.at, r.source, fmt.Sprintf("%s: the assignor changed from %q to %q; %s", generationOf(r), *r.before.Assignor, *r.after.Assignor, changes(r)))
+		switched.addEvidence(r.at, r.source, fmt.Sprintf("%s: the assignor changed from %q to %q; %s", generationOf(r), *r.before.Assignor, *r.after.Assignor, describeChanges(r)))
 	}
 	if switches > 0 {
 		switched.Says = fmt.Sprintf("The group changed its assignor %s: its members prefer different assignors.", times(switches))

@@ -91,7 +91,7 @@ func failedChecks(h *history, kinds ...CheckKind) []*finding {
 			if o.Check.Kind != kind {
 				continue
 			}
-			f.quote(o.At, o.Source, o.Check.Text)
+			f.addEvidence(o.At, o.Source, o.Check.Text)
 			if confidence := cmp.Or(o.Check.Sure, Certain); confidence.rank() < f.Sure.rank() {
 				f.Sure = confidence
 			}
@@ -143,7 +143,7 @@ func replaceSymptoms(h *history, fault, ordinary *finding, all []*finding) []*fi
 			continue
 		}
 		for _, r := range rebalances {
-			r.by = nil
+			r.claimedBy = nil
 			fault.claim(r)
 		}
 	}
@@ -155,7 +155,7 @@ func (h *history) rebalancesOf(f *finding) []*rebalance {
 	if f.Cause == Unexplained {
 		f = nil // it leaves its rebalances unclaimed
 	}
-	return slices.DeleteFunc(slices.Clone(h.rebalances), func(r *rebalance) bool { return r.by != f })
+	return slices.DeleteFunc(slices.Clone(h.rebalances), func(r *rebalance) bool { return r.claimedBy != f })
 }
 
 // isCoordinatorSymptom reports whether failing commits, heartbeats and rebalances can cause the finding.
@@ -172,7 +172,7 @@ func (f *finding) isCoordinatorSymptom() bool {
 // listChecks appends the checks that passed to the evidence of a [Fine] verdict, and lowers its
 // confidence if any was inconclusive.
 func listChecks(h *history, f *finding) {
-	pass := func(source Source, text string) { f.quote(h.endTime(), source, "passed: "+text) }
+	pass := func(source Source, text string) { f.addEvidence(h.endTime(), source, "passed: "+text) }
 	for _, o := range h.checksWith(CheckPassed) {
 		pass(o.Source, o.Check.Text)
 	}

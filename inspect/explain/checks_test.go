@@ -23,7 +23,7 @@ func checkCases() []progressCase {
 		return append([]Observation{logged(-900, 1, a, b), polled(595, "Stable", a, b), polled(600, "Stable", a, b)}, more...)
 	}
 	warned := func(seconds float64, kind string) Observation {
-		return said(seconds, MemberEvent{Member: "a-1", Kind: kind, Level: "WARN", Error: "it broke"})
+		return loggedEvent(seconds, MemberEvent{Member: "a-1", Kind: kind, Level: "WARN", Error: "it broke"})
 	}
 	stuck := waiting(func(*Backlog) {})
 	noCoordinator := checked(CheckCoordinator, CheckFailed)
@@ -33,8 +33,8 @@ func checkCases() []progressCase {
 		failingSyncs = append(failingSyncs, polled(from, "CompletingRebalance", a, b), polled(from+8, "CompletingRebalance", a, b), polled(from+9, "PreparingRebalance", a, b))
 		crashLoop = append(crashLoop, logged(float64(30*i), int32(2*i+1), a), logged(float64(30*i+5), int32(2*i+2), a, member(fmt.Sprintf("x-%d", i))))
 	}
-	failure := said(590, MemberEvent{Member: "a-1", Kind: "handler-failed", Level: "WARN", Topic: "orders", Offset: 8, Records: 9, Attempt: 9, Error: "it broke"})
-	rejection := said(590, MemberEvent{ClientID: "new", Kind: "lost", Error: "GROUP_ID_NOT_FOUND"})
+	failure := loggedEvent(590, MemberEvent{Member: "a-1", Kind: "handler-failed", Level: "WARN", Topic: "orders", Offset: 8, Records: 9, Attempt: 9, Error: "it broke"})
+	rejection := loggedEvent(590, MemberEvent{ClientID: "new", Kind: "lost", Error: "GROUP_ID_NOT_FOUND"})
 	brokerFault := []Cause{BrokerFault}
 	warnings := []Cause{LoggedWarnings}
 	healthy := []Cause{Fine}
@@ -66,8 +66,8 @@ func TestChecksDecideTheVerdicts(t *testing.T) {
 	for _, test := range checkCases() {
 		d := Replay("g", test.seen, Limits{}, Period{})
 		first := d.Verdicts[0]
-		if !slices.Equal(causesOf(d), test.causes) || first.Sure != test.sure || !strings.Contains(fmt.Sprint(first), test.text) {
-			t.Errorf("%s: got %+v, want %v, the first %s and with %q", test.name, d.Verdicts, test.causes, test.sure, test.text)
+		if !slices.Equal(causesOf(d), test.causes) || first.Sure != test.confidence || !strings.Contains(fmt.Sprint(first), test.text) {
+			t.Errorf("%s: got %+v, want %v, the first %s and with %q", test.name, d.Verdicts, test.causes, test.confidence, test.text)
 		}
 	}
 }

@@ -17,7 +17,7 @@ type delay struct {
 func (b timelineBuilder) clients(t *Timeline, memberships []*membership, all []*finding) []Client {
 	c := clientBuilder{t: t, gone: map[string]bool{}, byID: map[string]int{}, byName: map[identity][]int{}}
 	next := map[string]string{} // member ID → the same client's next ID
-	for _, d := range b.gone {
+	for _, d := range b.allDepartures {
 		if d.next != "" {
 			next[d.member.ID] = d.next
 		}
@@ -107,15 +107,15 @@ func (c *clientBuilder) addMembership(l *membership) {
 			i = c.new(ref)
 		}
 	}
-	was := c.ended[i]
+	previous := c.ended[i]
 	c.byID[ref.ID], c.clients[i].MemberRef = i, ref
-	c.ended[i] = l.lastHeard
+	c.ended[i] = l.lastAlive
 	if !l.isGone {
 		c.ended[i] = c.t.To.Add(1)
 	}
 	until := l.To
-	if d := l.departure; d != nil && d.how != howDropped {
-		until = l.lastHeard // the coordinator noticed only later
+	if d := l.departure; d != nil && d.kind != departureEvicted {
+		until = l.lastAlive // the coordinator noticed only later
 	}
 	for _, had := range l.had {
 		if had.To.After(until) {
@@ -126,7 +126,7 @@ func (c *clientBuilder) addMembership(l *membership) {
 			c.clients[i].Had = append(c.clients[i].Had, had)
 		}
 	}
-	isBack := ref.Instance != nil && !was.IsZero() && slices.ContainsFunc(c.clients[i].Events, func(e ClientEvent) bool {
+	isBack := ref.Instance != nil && !previous.IsZero() && slices.ContainsFunc(c.clients[i].Events, func(e ClientEvent) bool {
 		return e.Kind == ClientRestarted && e.From.Equal(l.From.UTC())
 	})
 	if l.joined && !isBack {
@@ -136,20 +136,20 @@ func (c *clientBuilder) addMembership(l *membership) {
 		return
 	}
 	c.gone[ref.ID] = true
-	how := howUnknown
+	kind := departureUnknown
 	if l.departure != nil {
-		how = l.departure.how
+		kind = l.departure.kind
 	} else if ref.Instance != nil {
-		how = howReplaced // without a rebalance
+		kind = departureReplaced // without a rebalance
 	}
-	switch how {
-	case howLeft:
-		c.add(i, ClientLeft, l.lastHeard, l.lastHeard, "")
-	case howExpired:
-		c.add(i, ClientSilent, l.lastHeard, l.To, "")
-	case howDropped:
-		c.add(i, ClientDropped, l.lastHeard, l.To, "")
-	case howReplaced:
+	switch kind {
+	case departureLeft:
+		c.add(i, ClientLeft, l.lastAlive, l.lastAlive, "")
+	case departureExpired:
+		c.add(i, ClientSilent, l.lastAlive, l.To, "")
+	case departureEvicted:
+		c.add(i, ClientDropped, l.lastAlive, l.To, "")
+	case departureReplaced:
 		c.add(i, ClientRestarted, l.To, l.To, "")
 	default:
 		c.add(i, ClientWent, l.To, l.To, "")

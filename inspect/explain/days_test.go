@@ -112,7 +112,7 @@ func playDays(t *testing.T, text string) (out []byte, diagnoses []Diagnosis) {
 				} else {
 					last = answer
 				}
-				fmt.Fprintf(&b, "%s, %s:\n%s", from.name, many(diagnosis.Rebalances, "rebalance"), answer)
+				fmt.Fprintf(&b, "%s, %s:\n%s", from.name, countNoun(diagnosis.Rebalances, "rebalance"), answer)
 			}
 		}
 	}
@@ -122,11 +122,11 @@ func playDays(t *testing.T, text string) (out []byte, diagnoses []Diagnosis) {
 func formatVerdicts(d Diagnosis) string {
 	var b strings.Builder
 	for _, v := range d.Verdicts {
-		do, _, more := strings.Cut(v.Do, ". ")
+		remedy, _, more := strings.Cut(v.Do, ". ")
 		if more {
-			do += "."
+			remedy += "."
 		}
-		fmt.Fprintf(&b, "  %s, %s, for %d: %s\n    %s\n", v.Cause, v.Sure, v.Explains, v.Says, do)
+		fmt.Fprintf(&b, "  %s, %s, for %d: %s\n    %s\n", v.Cause, v.Sure, v.Explains, v.Says, remedy)
 	}
 	return b.String()
 }

@@ -15,14 +15,14 @@ import (
 type departureKind int
 
 const (
-	// howUnknown: it either left or its session expired.
-	howUnknown departureKind = iota
-	howLeft
-	howExpired
-	// howDropped: it did not rejoin within the rebalance timeout.
-	howDropped
-	// howReplaced: a static member rejoined with a new ID in the same rebalance.
-	howReplaced
+	// departureUnknown: it either left or its session expired.
+	departureUnknown departureKind = iota
+	departureLeft
+	departureExpired
+	// departureEvicted: it did not rejoin within the rebalance timeout.
+	departureEvicted
+	// departureReplaced: a static member rejoined with a new ID in the same rebalance.
+	departureReplaced
 )
 
 // departure is a member that was removed in a rebalance.
@@ -38,10 +38,10 @@ type departure struct {
 	// with a new ID, or nil.
 	successor    *rebalance
 	next         string // the member ID from returned or successor, if any
-	how          departureKind
+	kind         departureKind
 	loggedExpiry bool // the member logged that its session expired
-	sure         Sureness
-	why          []Evidence
+	confidence   Sureness
+	evidence     []Evidence
 }
 
 // departureClassifier determines how each member left.
@@ -99,7 +99,7 @@ func (c departureClassifier) findSuccessor(i int, d *departure, sameName []arriv
 		if a.rebalance >= i {
 			return
 		}
-		if r := c.rebalances[a.rebalance]; !claimed[a.id] && c.rebalances[i].apart(r) <= within && r.was(m.ID) != nil && r.sameName(m) == 1 {
+		if r := c.rebalances[a.rebalance]; !claimed[a.id] && c.rebalances[i].apart(r) <= within && r.memberBefore(m.ID) != nil && r.sameName(m) == 1 {
 			claimed[a.id] = true
 			d.successor, d.next = r, a.id
 			return
@@ -125,12 +125,12 @@ func (c departureClassifier) findReturn(i int, d *departure, sameName []arrival,
 // classify sets how a member departed. It tries the strongest evidence first,
 // starting with the member's own log.
 func (c departureClassifier) classify(d *departure) {
-	d.sure = Possible
+	d.confidence = Possible
 	r := d.rebalance
 	if _, back := r.replaced()[d.member.ID]; back {
-		d.how = howReplaced
+		d.kind = departureReplaced
 		if r.unseen == 0 {
-			d.sure = Certain
+			d.confidence = Certain
 		}
 		return
 	}
@@ -140,25 +140,25 @@ func (c departureClassifier) classify(d *departure) {
 	if c.loggedExpiry(d) || c.wasDropped(d) {
 		return
 	}
-	if said := c.firstEvent(d.member, r.waitedOr(r.at).Add(-10*time.Second), r.at.Add(2*time.Minute), "lost"); said != nil && strings.Contains(said.Said.Error, "UNKNOWN_MEMBER_ID") {
-		d.how, d.sure = howExpired, Certain
-		d.quote(said.At, SourceMember, fmt.Sprintf("%s reported that it had lost its membership: %s", named(d.member.MemberRef), said.Said.Error))
+	if report := c.firstEvent(d.member, r.waitedOr(r.at).Add(-10*time.Second), r.at.Add(2*time.Minute), eventLost); report != nil && strings.Contains(report.Said.Error, "UNKNOWN_MEMBER_ID") {
+		d.kind, d.confidence = departureExpired, Certain
+		d.addEvidence(report.At, SourceMember, fmt.Sprintf("%s reported that it had lost its membership: %s", memberName(d.member.MemberRef), report.Said.Error))
 		return
 	}
 	if c.loggedEviction(d) || c.wasAssigning(d) || c.classifyByCommits(d) {
 		return
 	}
 	if d.successor != nil && !c.outlived(d) {
-		d.how, d.sure = howExpired, Likely
-		d.quote(r.at, r.source, fmt.Sprintf("%s went away after a member of the same name had joined: it did not leave, so its session expired", named(d.member.MemberRef)))
+		d.kind, d.confidence = departureExpired, Likely
+		d.addEvidence(r.at, r.source, fmt.Sprintf("%s went away after a member of the same name had joined: it did not leave, so its session expired", memberName(d.member.MemberRef)))
 		return
 	}
 	if c.handedOver(d) || c.leftEarly(d) {
 		return
 	}
 	if d.member.Instance != nil {
-		d.how, d.sure = howExpired, Likely
-		d.quote(r.at, r.source, fmt.Sprintf("%s is a static member, so after stopping it stays in the group until its session expires", named(d.member.MemberRef)))
+		d.kind, d.confidence = departureExpired, Likely
+		d.addEvidence(r.at, r.source, fmt.Sprintf("%s is a static member, so after stopping it stays in the group until its session expires", memberName(d.member.MemberRef)))
 		return
 	}
 	c.assumeExpired(d)
@@ -181,10 +181,10 @@ func (c departureClassifier) handedOver(d *departure) bool {
 		if d.rebalance.at.Sub(r.at) > maxHandover { // skips most of a long history cheaply
 			continue
 		}
-		was := r.was(d.member.ID)
-		is := r.is(d.member.ID)
-		keepsPartitions := is != nil && len(is.Assigned) > 0
-		if was == nil || len(was.Assigned) == 0 || keepsPartitions {
+		previous := r.memberBefore(d.member.ID)
+		current := r.memberAfter(d.member.ID)
+		keepsPartitions := current != nil && len(current.Assigned) > 0
+		if previous == nil || len(previous.Assigned) == 0 || keepsPartitions {
 			continue
 		}
 		last = r
@@ -193,8 +193,8 @@ func (c departureClassifier) handedOver(d *departure) bool {
 		return false
 	}
 	last.handedOver = &d.member
-	d.how, d.sure = howLeft, Likely
-	d.quote(d.rebalance.at, d.rebalance.source, fmt.Sprintf("%s handed its partitions over before it went away, so it left gracefully", named(d.member.MemberRef)))
+	d.kind, d.confidence = departureLeft, Likely
+	d.addEvidence(d.rebalance.at, d.rebalance.source, fmt.Sprintf("%s handed its partitions over before it went away, so it left gracefully", memberName(d.member.MemberRef)))
 	return true
 }
 
@@ -213,8 +213,8 @@ func (c departureClassifier) leftEarly(d *departure) bool {
 	if stayed+r.previous.assignTime >= kept*8/10 {
 		return false
 	}
-	d.how, d.sure = howLeft, Likely
-	d.quote(r.at, r.source, fmt.Sprintf("%s went away %s after a rebalance, sooner than its session timeout of %s: it left, or was removed", named(d.member.MemberRef), about.Duration(max(stayed, 0)), about.Duration(session)))
+	d.kind, d.confidence = departureLeft, Likely
+	d.addEvidence(r.at, r.source, fmt.Sprintf("%s went away %s after a rebalance, sooner than its session timeout of %s: it left, or was removed", memberName(d.member.MemberRef), about.Duration(max(stayed, 0)), about.Duration(session)))
 	return true
 }
 
@@ -222,15 +222,15 @@ func (c departureClassifier) leftEarly(d *departure) bool {
 // joined. In a classic group it must have been, since it rejoined for that
 // rebalance.
 func (c departureClassifier) outlived(d *departure) bool {
-	if modern := d.member.Classic != nil || d.successor.after.Type != "classic"; !modern {
+	if isKIP848 := d.member.Classic != nil || d.successor.after.Type != "classic"; !isKIP848 {
 		return true
 	}
 	times := c.commitTimes(d.member, d.rebalance)
 	return len(times) > 0 && times[len(times)-1].After(d.successor.at.Add(2*time.Second))
 }
 
-func (d *departure) quote(at time.Time, source Source, text string) {
-	d.why = append(d.why, Evidence{At: at.UTC(), Source: source, Text: text})
+func (d *departure) addEvidence(at time.Time, source Source, text string) {
+	d.evidence = append(d.evidence, Evidence{At: at.UTC(), Source: source, Text: text})
 }
 
 // waitedOr returns when the coordinator began waiting, or other if that was not
@@ -256,18 +256,18 @@ func (c departureClassifier) loggedExpiry(d *departure) bool {
 	}
 	from := r.waitedOr(r.at).Add(-10 * time.Second)
 	to := r.at.Add(2 * time.Minute)
-	said := c.firstEvent(d.member, from, to, "fenced")
-	if said == nil {
-		said = c.firstEvent(d.member, from, to, "lost")
-		if said == nil || !strings.Contains(said.Said.Error, "UNKNOWN_MEMBER_ID") {
+	report := c.firstEvent(d.member, from, to, eventFenced)
+	if report == nil {
+		report = c.firstEvent(d.member, from, to, eventLost)
+		if report == nil || !strings.Contains(report.Said.Error, "UNKNOWN_MEMBER_ID") {
 			return false
 		}
 	}
-	d.how = howExpired
-	d.sure = Certain
+	d.kind = departureExpired
+	d.confidence = Certain
 	d.loggedExpiry = true
-	d.quote(said.At, SourceMember, fmt.Sprintf("%s reported that it was out of the group: %s", named(d.member.MemberRef), said.Said.Error))
-	d.quote(r.waitedSince, r.waitSource, fmt.Sprintf("the group waited for at least %s and continued without it; its session timeout is %s", about.Duration(r.waited), about.Duration(session)))
+	d.addEvidence(report.At, SourceMember, fmt.Sprintf("%s reported that it was out of the group: %s", memberName(d.member.MemberRef), report.Said.Error))
+	d.addEvidence(r.waitedSince, r.waitSource, fmt.Sprintf("the group waited for at least %s and continued without it; its session timeout is %s", about.Duration(r.waited), about.Duration(session)))
 	return true
 }
 
@@ -287,16 +287,16 @@ func (c departureClassifier) wasDropped(d *departure) bool {
 		if waited < session*8/10 {
 			return false
 		}
-		d.how, d.sure = howExpired, Likely
-		d.quote(r.waitedSince, r.waitSource, fmt.Sprintf("the group waited for %s for at least %s and continued without it, before the rebalance timeout of %s expired; its session timeout is %s", named(d.member.MemberRef), about.Duration(waited), about.Duration(longest), about.Duration(session)))
+		d.kind, d.confidence = departureExpired, Likely
+		d.addEvidence(r.waitedSince, r.waitSource, fmt.Sprintf("the group waited for %s for at least %s and continued without it, before the rebalance timeout of %s expired; its session timeout is %s", memberName(d.member.MemberRef), about.Duration(waited), about.Duration(longest), about.Duration(session)))
 		return true
 	}
-	d.how, d.sure = howDropped, Likely
-	d.quote(r.waitedSince, r.waitSource, fmt.Sprintf("the group waited for %s for at least %s and continued without it", named(d.member.MemberRef), about.Duration(waited)))
+	d.kind, d.confidence = departureEvicted, Likely
+	d.addEvidence(r.waitedSince, r.waitSource, fmt.Sprintf("the group waited for %s for at least %s and continued without it", memberName(d.member.MemberRef), about.Duration(waited)))
 	if longest > 0 {
-		d.quote(r.at, r.source, fmt.Sprintf("the members' rebalance timeout is %s", about.Duration(longest)))
+		d.addEvidence(r.at, r.source, fmt.Sprintf("the members' rebalance timeout is %s", about.Duration(longest)))
 		if waited > longest*3/4 {
-			d.sure = Certain
+			d.confidence = Certain
 		}
 	}
 	return true
@@ -335,13 +335,13 @@ func (obs *observations) longestBefore(r *rebalance) time.Duration {
 // waiting.
 func (c departureClassifier) classifyByCommits(d *departure) bool {
 	r := d.rebalance
-	mine := c.commitTimes(d.member, r)
-	if countBursts(mine) < 4 {
+	ownCommits := c.commitTimes(d.member, r)
+	if countBursts(ownCommits) < 4 {
 		return false
 	}
-	every, longest := gaps(mine)
+	every, longest := gaps(ownCommits)
 	until := r.waitedOr(r.at)
-	last := mine[len(mine)-1]
+	last := ownCommits[len(ownCommits)-1]
 	sinceLast := until.Sub(last)
 	others := c.othersCommitted(d.member.ID, r)
 	if !others.IsZero() && others.Before(until) {
@@ -355,20 +355,20 @@ func (c departureClassifier) classifyByCommits(d *departure) bool {
 	}
 	switch {
 	case silent >= enough:
-		why := c.whyNotIdle(d.member, r, last, silent)
-		if why == "" {
+		reason := c.whyNotIdle(d.member, r, last, silent)
+		if reason == "" {
 			return false // it may have been idle
 		}
-		d.how, d.sure = howExpired, Likely
-		text := fmt.Sprintf("%s committed every %s, but nothing in the last %s before it went away, although %s", named(d.member.MemberRef), about.Duration(every), about.Duration(silent), why)
+		d.kind, d.confidence = departureExpired, Likely
+		text := fmt.Sprintf("%s committed every %s, but nothing in the last %s before it went away, although %s", memberName(d.member.MemberRef), about.Duration(every), about.Duration(silent), reason)
 		if session > 0 {
 			text += fmt.Sprintf("; its session timeout is %s", about.Duration(session))
 		}
-		d.quote(last, c.commitSource(), text)
+		d.addEvidence(last, c.commitSource(), text)
 		return true
 	case session > 0 && sinceLast < session/2 && silent <= 2*every:
-		d.how, d.sure = howLeft, Likely
-		d.quote(last, c.commitSource(), fmt.Sprintf("%s last committed %s before it went away, within its session timeout of %s, so it left the group", named(d.member.MemberRef), about.Duration(max(sinceLast, 0)), about.Duration(session)))
+		d.kind, d.confidence = departureLeft, Likely
+		d.addEvidence(last, c.commitSource(), fmt.Sprintf("%s last committed %s before it went away, within its session timeout of %s, so it left the group", memberName(d.member.MemberRef), about.Duration(max(sinceLast, 0)), about.Duration(session)))
 		return true
 	}
 	return false
@@ -385,8 +385,8 @@ func (obs *observations) commitSource() Source {
 const commitsWithin = 2 * time.Minute
 
 func sameAssignment(r *rebalance, m watch.Member) bool {
-	was := r.was(m.ID)
-	return was != nil && reflect.DeepEqual(was.Assigned, m.Assigned)
+	previous := r.memberBefore(m.ID)
+	return previous != nil && reflect.DeepEqual(previous.Assigned, m.Assigned)
 }
 
 // commitTimes returns the sorted commit times of a member's partitions, from
@@ -460,10 +460,10 @@ func (obs *observations) firstEvent(m watch.Member, from, to time.Time, kind str
 	return first
 }
 
-func firstOf(said []Observation, from, to time.Time, kind string) *Observation {
-	for i := firstFrom(said, from); i < len(said) && !said[i].At.After(to); i++ {
-		if said[i].Said.Kind == kind {
-			return &said[i]
+func firstOf(events []Observation, from, to time.Time, kind string) *Observation {
+	for i := firstFrom(events, from); i < len(events) && !events[i].At.After(to); i++ {
+		if events[i].Said.Kind == kind {
+			return &events[i]
 		}
 	}
 	return nil

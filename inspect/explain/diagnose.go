@@ -39,7 +39,7 @@ func diagnose(h *history) (Diagnosis, []*finding) {
 		members := len(h.polls[n-1].Look.Members)
 		d.State, d.Members = h.polls[n-1].Look.State, &members
 	}
-	ordinary := find(Fine, Certain, doNothing)
+	ordinary := newFinding(Fine, Certain, adviceNoAction)
 	all := findings(h, ordinary)
 	d.Verdicts = make([]Verdict, 0, len(all))
 	d.Accounts = countByCause(h, ordinary, all)
@@ -54,7 +54,7 @@ func diagnose(h *history) (Diagnosis, []*finding) {
 // finding to claim a rebalance keeps it. ordinary claims the routine rebalances.
 func findings(h *history, ordinary *finding) []*finding {
 	resetters := findResetters(h)
-	departures := slices.DeleteFunc(slices.Clone(h.gone), func(d *departure) bool { return resetters[d.member.ID] })
+	departures := slices.DeleteFunc(slices.Clone(h.allDepartures), func(d *departure) bool { return resetters[d.member.ID] })
 	loops := crashLoops(h, departures)
 	all := slices.Concat(
 		detectLiveResets(h, resetters),
@@ -81,10 +81,10 @@ func findings(h *history, ordinary *finding) []*finding {
 	}
 	sortFindings(all)
 	switch {
-	case deserted(h, ordinary, departures):
+	case markIfEmptied(h, ordinary, departures):
 		all = slices.Insert(all, 0, ordinary)
 	case len(all) == 0:
-		fine(h, ordinary, routine, departures)
+		describeHealthy(h, ordinary, routine, departures)
 		all = append(all, ordinary)
 	}
 	all = withProgress(h, ordinary, all)
@@ -101,18 +101,18 @@ func findings(h *history, ordinary *finding) []*finding {
 	return all
 }
 
-func finish(v *finding) {
-	if v.Members == nil {
-		v.Members = []watch.MemberRef{}
+func finish(verdict *finding) {
+	if verdict.Members == nil {
+		verdict.Members = []watch.MemberRef{}
 	}
-	slices.SortStableFunc(v.Evidence, func(a, b Evidence) int { return a.At.Compare(b.At) })
-	v.Evidence = mergeDuplicates(v.Evidence)
-	if n := len(v.Evidence); n > maxEvidence {
+	slices.SortStableFunc(verdict.Evidence, func(a, b Evidence) int { return a.At.Compare(b.At) })
+	verdict.Evidence = mergeDuplicates(verdict.Evidence)
+	if n := len(verdict.Evidence); n > maxEvidence {
 		// Keep the earliest and the latest evidence.
-		v.Evidence = append(slices.Clone(v.Evidence[:maxEvidence/2]), v.Evidence[n-maxEvidence/2:]...)
+		verdict.Evidence = append(slices.Clone(verdict.Evidence[:maxEvidence/2]), verdict.Evidence[n-maxEvidence/2:]...)
 	}
-	if v.Evidence == nil {
-		v.Evidence = []Evidence{}
+	if verdict.Evidence == nil {
+		verdict.Evidence = []Evidence{}
 	}
 }
 
@@ -144,8 +144,8 @@ func attributeFollowUps(h *history, ordinary *finding) {
 		assignsRevoked := r.isQuiet() && len(r.causesOf("revoked")) > 0
 		if assignsRevoked || r.continuesWarmUp() {
 			r.follows = true // according to the leader's log or the members' metadata
-			if i > 0 && h.rebalances[i-1].by != nil {
-				h.rebalances[i-1].by.claim(r)
+			if i > 0 && h.rebalances[i-1].claimedBy != nil {
+				h.rebalances[i-1].claimedBy.claim(r)
 			}
 			ordinary.claim(r)
 		}
@@ -161,8 +161,8 @@ func attributeFollowUps(h *history, ordinary *finding) {
 			continue
 		}
 		before := h.rebalances[i-1]
-		if r.by == nil && !r.partial && before.by != nil && !before.follows && r.isQuiet() && (r.at.Sub(before.at) < followWithin || r.assignsWithheld(before)) {
-			before.by.claim(r)
+		if r.claimedBy == nil && !r.partial && before.claimedBy != nil && !before.follows && r.isQuiet() && (r.at.Sub(before.at) < followWithin || r.assignsWithheld(before)) {
+			before.claimedBy.claim(r)
 			r.follows = true
 		}
 	}
@@ -187,27 +187,27 @@ func countAssigned(g watch.Group) (n int) {
 func (r *rebalance) isQuiet() bool { return len(r.joined)+len(r.left) == 0 }
 
 func detectUnexplained(h *history) *finding {
-	v := find(Unexplained, Possible, h.advise(doReadLogs))
+	verdict := newFinding(Unexplained, Possible, h.advise(adviceReadLogs))
 	for _, r := range h.rebalances {
-		if r.by != nil {
+		if r.claimedBy != nil {
 			continue
 		}
-		v.Explains++
-		if words := r.describeCauses(); words != "" && r.isQuiet() {
-			v.quote(r.at, SourceMember, fmt.Sprintf("%s: the same members rejoined; the leader's reason: %s", generationOf(r), words))
+		verdict.Explains++
+		if description := r.describeCauses(); description != "" && r.isQuiet() {
+			verdict.addEvidence(r.at, SourceMember, fmt.Sprintf("%s: the same members rejoined; the leader's reason: %s", generationOf(r), description))
 		} else if r.partial {
-			v.quote(r.at, r.source, generationOf(r)+": none of the given member logs shows a join or leave at that time")
+			verdict.addEvidence(r.at, r.source, generationOf(r)+": none of the given member logs shows a join or leave at that time")
 		} else if r.isQuiet() {
-			v.quote(r.at, r.source, generationOf(r)+": the same members rejoined with the same subscriptions")
+			verdict.addEvidence(r.at, r.source, generationOf(r)+": the same members rejoined with the same subscriptions")
 		} else {
-			v.quote(r.at, r.source, fmt.Sprintf("%s: %d joined, %d went away", generationOf(r), len(r.joined), len(r.left)))
+			verdict.addEvidence(r.at, r.source, fmt.Sprintf("%s: %d joined, %d went away", generationOf(r), len(r.joined), len(r.left)))
 		}
 	}
-	if v.Explains == 0 {
+	if verdict.Explains == 0 {
 		return nil
 	}
-	v.Says = fmt.Sprintf("%d of %s cannot be explained.", v.Explains, many(len(h.rebalances), "rebalance"))
-	return v
+	verdict.Says = fmt.Sprintf("%d of %s cannot be explained.", verdict.Explains, countNoun(len(h.rebalances), "rebalance"))
+	return verdict
 }
 
 // claimOrdinary claims the remaining rebalances that changed membership or were
@@ -215,10 +215,10 @@ func detectUnexplained(h *history) *finding {
 func claimOrdinary(h *history, ordinary *finding) []*rebalance {
 	var taken []*rebalance
 	for _, r := range h.rebalances {
-		if r.by == nil && r.isRoutine() {
+		if r.claimedBy == nil && r.isRoutine() {
 			ordinary.claim(r)
 		}
-		if r.by == ordinary {
+		if r.claimedBy == ordinary {
 			taken = append(taken, r)
 		}
 	}
@@ -243,7 +243,7 @@ func (r *rebalance) isRequested() bool {
 
 // addLosses lowers a [Fine] verdict to [Possible] if members logged that they were out of the
 // group.
-func addLosses(h *history, v *finding) {
+func addLosses(h *history, verdict *finding) {
 	out := map[string]bool{}
 	for _, o := range h.events {
 		if !o.Said.isLoss() || h.recovered(o) {
@@ -251,12 +251,12 @@ func addLosses(h *history, v *finding) {
 		}
 		ref := refOf(*o.Said)
 		out[cmp.Or(ref.ID, ref.ClientID)] = true
-		v.quote(o.At, o.Source, fmt.Sprintf("%s logged %q: %s", named(ref), o.Said.Kind, o.Said.Error))
+		verdict.addEvidence(o.At, o.Source, fmt.Sprintf("%s logged %q: %s", memberName(ref), o.Said.Kind, o.Said.Error))
 	}
 	if len(out) > 0 {
-		v.Sure = Possible
-		v.Says += fmt.Sprintf(" But %s reported that %s out of the group.", many(len(out), "member"), plural(len(out), "it was", "they were"))
-		v.Do = doReadThose
+		verdict.Sure = Possible
+		verdict.Says += fmt.Sprintf(" But %s reported that %s out of the group.", countNoun(len(out), "member"), plural(len(out), "it was", "they were"))
+		verdict.Do = adviceReadThose
 	}
 }
 
@@ -266,12 +266,12 @@ const acknowledgedWithin = 5 * time.Minute
 // recovered reports whether the coordinator soon acknowledged a fenced member
 // again, as after a broker restart.
 func (obs *observations) recovered(o Observation) bool {
-	if o.Said.Kind != "fenced" || o.Said.Member == "" {
+	if o.Said.Kind != eventFenced || o.Said.Member == "" {
 		return false
 	}
-	said := obs.eventsBy[o.Said.Member]
-	return slices.ContainsFunc(said[firstFrom(said, o.At):], func(later Observation) bool {
-		return later.Said.Kind == "acknowledged" && later.At.Sub(o.At) <= acknowledgedWithin
+	events := obs.eventsBy[o.Said.Member]
+	return slices.ContainsFunc(events[firstFrom(events, o.At):], func(later Observation) bool {
+		return later.Said.Kind == eventAcknowledged && later.At.Sub(o.At) <= acknowledgedWithin
 	})
 }
 
@@ -287,29 +287,29 @@ func (h *history) unobservedWaits() int {
 	return n
 }
 
-func changes(r *rebalance) string {
+func describeChanges(r *rebalance) string {
 	var parts []string
 	if n := len(r.joined); n > 0 {
-		parts = append(parts, fmt.Sprintf("%s joined", namedAll(refsOf(r.joined))))
+		parts = append(parts, fmt.Sprintf("%s joined", memberNames(refsOf(r.joined))))
 	}
 	if n := len(r.left); n > 0 {
-		parts = append(parts, fmt.Sprintf("%s went away", namedAll(refsOf(r.left))))
+		parts = append(parts, fmt.Sprintf("%s went away", memberNames(refsOf(r.left))))
 	}
 	if len(parts) == 0 {
-		if words := r.describeCauses(); words != "" {
-			return "the same members; the leader's reason: " + words
+		if description := r.describeCauses(); description != "" {
+			return "the same members; the leader's reason: " + description
 		}
 		if r.loadBalancer() != nil {
 			return r.describeForLoad()
 		}
 		if r.handedOver != nil {
-			return fmt.Sprintf("the same members; %s handed its partitions over, and left soon after", named(r.handedOver.MemberRef))
+			return fmt.Sprintf("the same members; %s handed its partitions over, and left soon after", memberName(r.handedOver.MemberRef))
 		}
 		if r.beginsWarmUp() {
 			return "the same members; a warm handover began"
 		}
 		if r.restarted != nil {
-			return fmt.Sprintf("the same members; %s, a static member, had restarted just before", named(r.restarted.MemberRef))
+			return fmt.Sprintf("the same members; %s, a static member, had restarted just before", memberName(r.restarted.MemberRef))
 		}
 		switch r.software {
 		case candidates:
@@ -341,14 +341,14 @@ func listUnknown(h *history) []string {
 		orLogs = ", or pass its members' logs (--events)"
 	}
 	if !h.isLogged && !h.isReported {
-		why := "grant READ on the topic __consumer_offsets, if that is missing" + orLogs
+		reason := "grant READ on the topic __consumer_offsets, if that is missing" + orLogs
 		if h.isRead {
-			why = "__consumer_offsets has no record of them"
+			reason = "__consumer_offsets has no record of them"
 		}
-		missing = append(missing, "the group's earlier generations, leaders and timeouts: "+why)
+		missing = append(missing, "the group's earlier generations, leaders and timeouts: "+reason)
 	}
 	if n := h.unobservedWaits(); n > 0 {
-		missing = append(missing, fmt.Sprintf("how long the group waited for its members in %d of %s: observe the group while it rebalances (--for 2m)%s", n, many(len(h.rebalances), "rebalance"), orLogs))
+		missing = append(missing, fmt.Sprintf("how long the group waited for its members in %d of %s: observe the group while it rebalances (--for 2m)%s", n, countNoun(len(h.rebalances), "rebalance"), orLogs))
 	}
 	switch {
 	case len(h.events) > 0:

@@ -15,7 +15,7 @@ func TestMemberWithLongSessionIsDropped(t *testing.T) {
 	seen := []Observation{
 		hurried(polled(0, "Stable", a, b)), hurried(polled(1.8, "PreparingRebalance", a, b, d)), hurried(polled(12.5, "PreparingRebalance", a, b, d)),
 		hurried(polled(13.5, "CompletingRebalance", a, d)), hurried(polled(14, "Stable", a, d)),
-		said(14, MemberEvent{Member: "b-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"}),
+		loggedEvent(14, MemberEvent{Member: "b-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"}),
 	}
 	for _, o := range seen[:5] {
 		for i := range o.Look.Members {
@@ -36,7 +36,7 @@ func TestMemberDroppedInPartlyObservedWait(t *testing.T) {
 	}
 	v := Diagnose("g", []Observation{
 		logged(0, 1, a, b), polled(10, "PreparingRebalance", a, b, d), polled(21.5, "PreparingRebalance", a, b, d),
-		logged(22, 2, a, d), polled(22.5, "Stable", a, d), said(30, MemberEvent{Member: "b-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"}),
+		logged(22, 2, a, d), polled(22.5, "Stable", a, d), loggedEvent(30, MemberEvent{Member: "b-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"}),
 	}, Limits{}).Verdicts[0]
 	if v.Cause != SlowToRejoin || len(v.Members) != 1 {
 		t.Errorf("got verdict %+v, want SlowToRejoin for one member", v)

@@ -14,7 +14,7 @@ import (
 // detectDuplicates finds processes that share an instance ID. A classic coordinator
 // treats the newer process as a restart, and fences the older one.
 func detectDuplicates(h *history) []*finding {
-	v := find(DuplicateInstance, Certain, doGiveOwnInstance)
+	verdict := newFinding(DuplicateInstance, Certain, adviceGiveOwnInstance)
 	fenced := map[string]watch.MemberRef{}
 	instances := map[string]bool{}
 	var last time.Time
@@ -25,28 +25,28 @@ func detectDuplicates(h *history) []*finding {
 			continue
 		}
 		ref := refOf(*o.Said)
-		what := "was fenced"
+		description := "was fenced"
 		isFenced = isFenced || out
 		if !out {
-			what = "was rejected"
+			description = "was rejected"
 		}
 		last, fenced[cmp.Or(ref.ID, ref.ClientID)] = o.At, ref
 		instances[o.Said.Instance] = true
-		v.quote(o.At, o.Source, fmt.Sprintf("%q %s: %s", cmp.Or(ref.ID, ref.ClientID, o.Said.Instance), what, o.Said.Error))
+		verdict.addEvidence(o.At, o.Source, fmt.Sprintf("%q %s: %s", cmp.Or(ref.ID, ref.ClientID, o.Said.Instance), description, o.Said.Error))
 	}
 	if len(fenced) == 0 {
 		return nil
 	}
-	v.Sure = stillRejected(h, last)
-	if !isFenced && v.Sure == Certain {
-		v.Sure = Likely
+	verdict.Sure = stillRejected(h, last)
+	if !isFenced && verdict.Sure == Certain {
+		verdict.Sure = Likely
 	}
 	or := "."
 	if !isFenced {
 		or = ", or a process died and its session has not expired yet."
 	}
-	v.Members = sortedRefs(fenced)
-	var says []string
+	verdict.Members = sortedRefs(fenced)
+	var sentences []string
 	for _, instance := range slices.Sorted(maps.Keys(instances)) {
 		clients := map[string]bool{}
 		for _, o := range h.events {
@@ -63,17 +63,17 @@ func detectDuplicates(h *history) []*finding {
 			for i, name := range names {
 				names[i] = fmt.Sprintf("%q", name)
 			}
-			text += fmt.Sprintf(" (%s %s)", plural(len(names), "client id", "client ids"), listed(names))
+			text += fmt.Sprintf(" (%s %s)", plural(len(names), "client id", "client ids"), joinWithAnd(names))
 		}
-		says = append(says, text)
+		sentences = append(sentences, text)
 	}
-	text := strings.Join(says, "; ")
-	v.Says = upperFirst(text) + or
+	text := strings.Join(sentences, "; ")
+	verdict.Says = upperFirst(text) + or
 	shares := func(m watch.Member) bool { return m.Instance != nil && instances[*m.Instance] }
 	for _, r := range h.rebalances {
 		if slices.ContainsFunc(r.joined, shares) || slices.ContainsFunc(r.left, shares) {
-			v.claim(r)
+			verdict.claim(r)
 		}
 	}
-	return []*finding{v}
+	return []*finding{verdict}
 }

@@ -10,7 +10,7 @@ import (
 
 // epochTracker derives rebalances from the logs of KIP-848 members, which share
 // no generation. Each logs its join, its leave, and its own epoch when its
-// detectPartitionChanges change. That epoch can lag behind the group's while others revoke
+// partitions change. That epoch can lag behind the group's while others revoke
 // partitions, so each join or leave counts as one rebalance and one epoch. Any
 // further epochs are rebalances too, possibly caused by members without logs.
 type epochTracker struct {
@@ -26,29 +26,29 @@ type epochTracker struct {
 // outside the polled period [from, to].
 func (b rebalanceBuilder) rebalancesFromEpochs(from, to time.Time) {
 	t := &epochTracker{name: b.group, members: map[string]watch.Member{}, joining: map[string]bool{}}
-	modern := map[string]bool{}
+	kip848 := map[string]bool{}
 	for _, o := range b.events {
-		if s := o.Said; s.Member != "" && s.Kind == "assigned" && s.State == "leaderless" && s.Protocol == "" {
-			modern[s.Member] = true
+		if s := o.Said; s.Member != "" && s.Kind == eventAssigned && s.State == eventLeaderless && s.Protocol == "" {
+			kip848[s.Member] = true
 		}
 	}
-	b.isReported = b.isReported || len(modern) > 0
+	b.isReported = b.isReported || len(kip848) > 0
 	for _, o := range b.events {
 		s := o.Said
-		if !modern[s.Member] {
+		if !kip848[s.Member] {
 			continue
 		}
 		_, in := t.members[s.Member]
 		switch s.Kind {
-		case "syncing", "assigned":
+		case eventSyncing, eventAssigned:
 			if s.Generation > 0 && in {
 				t.observeEpoch(o)
 			} else if s.Generation > 0 {
 				t.joined(o)
 			}
-		case "closed", "left", "lost":
+		case eventClosed, eventLeft, eventLost:
 			// A stopped static member remains until its session expires.
-			if in && (s.Kind != "closed" || s.Instance == "") {
+			if in && (s.Kind != eventClosed || s.Instance == "") {
 				t.change(o.At, 0, func() { delete(t.members, s.Member) })
 				t.epoch++
 			}
@@ -112,11 +112,11 @@ func (t *epochTracker) joined(o Observation) {
 func (t *epochTracker) observeEpoch(o Observation) {
 	epoch := o.Said.Generation
 	others := int(epoch - t.epoch)
-	if joined := t.joining[o.Said.Member]; joined && o.Said.Kind == "assigned" && others > 0 {
+	if joined := t.joining[o.Said.Member]; joined && o.Said.Kind == eventAssigned && others > 0 {
 		others = 0 // the epoch of its own join
 		t.epoch = epoch
 	}
-	if o.Said.Kind == "assigned" && o.Said.State == "" {
+	if o.Said.Kind == eventAssigned && o.Said.State == "" {
 		delete(t.joining, o.Said.Member)
 	}
 	if others <= 0 {

@@ -11,26 +11,26 @@ import (
 func admitted(seconds float64, id string, epoch int32) []Observation {
 	client, _, _ := strings.Cut(id, "-")
 	return []Observation{
-		said(seconds, MemberEvent{Member: id, ClientID: client, Kind: "syncing", State: "syncing", Generation: epoch}),
-		said(seconds, MemberEvent{Member: id, ClientID: client, Kind: "assigned", State: "leaderless", Generation: epoch}),
+		loggedEvent(seconds, MemberEvent{Member: id, ClientID: client, Kind: "syncing", State: "syncing", Generation: epoch}),
+		loggedEvent(seconds, MemberEvent{Member: id, ClientID: client, Kind: "assigned", State: "leaderless", Generation: epoch}),
 	}
 }
 
 func given(seconds float64, id string, epoch int32) []Observation {
 	client, _, _ := strings.Cut(id, "-")
-	return []Observation{said(seconds, MemberEvent{Member: id, ClientID: client, Kind: "assigned", Generation: epoch})}
+	return []Observation{loggedEvent(seconds, MemberEvent{Member: id, ClientID: client, Kind: "assigned", Generation: epoch})}
 }
 
 func ends(seconds float64, id, kind string, epoch int32) []Observation {
 	client, _, _ := strings.Cut(id, "-")
-	return []Observation{said(seconds, MemberEvent{Member: id, ClientID: client, Kind: kind, State: "closed", Generation: epoch, Error: "the member lost its membership"})}
+	return []Observation{loggedEvent(seconds, MemberEvent{Member: id, ClientID: client, Kind: kind, State: "closed", Generation: epoch, Error: "the member lost its membership"})}
 }
 
 type epochCase struct {
 	name       string
 	seen       [][]Observation
 	cause      Cause
-	sure       Sureness
+	confidence Sureness
 	says       string
 	rebalances int
 }
@@ -47,9 +47,9 @@ func epochCases() []epochCase {
 		{"one is cut off", [][]Observation{began, ends(20, "b-1", "lost", 3), given(23, "a-1", 4)}, SessionExpired, Possible, `the client "b"`, 2},
 		{"an unexplained epoch", [][]Observation{began, given(60, "a-1", 4)}, Unexplained, Possible, "1 of 2 rebalances cannot", 2},
 		{"a static member restarts", [][]Observation{began,
-			{said(2, MemberEvent{Member: "s-1", Instance: "s", Kind: "syncing", Generation: 4}), said(2, MemberEvent{Member: "s-1", Instance: "s", Kind: "assigned", State: "leaderless", Generation: 4})},
-			{said(9, MemberEvent{Member: "s-1", Instance: "s", Kind: "closed", Generation: 4})},
-			{said(12, MemberEvent{Member: "s-2", Instance: "s", Kind: "syncing", Generation: 4}), said(12, MemberEvent{Member: "s-2", Instance: "s", Kind: "assigned", State: "leaderless", Generation: 4})},
+			{loggedEvent(2, MemberEvent{Member: "s-1", Instance: "s", Kind: "syncing", Generation: 4}), loggedEvent(2, MemberEvent{Member: "s-1", Instance: "s", Kind: "assigned", State: "leaderless", Generation: 4})},
+			{loggedEvent(9, MemberEvent{Member: "s-1", Instance: "s", Kind: "closed", Generation: 4})},
+			{loggedEvent(12, MemberEvent{Member: "s-2", Instance: "s", Kind: "syncing", Generation: 4}), loggedEvent(12, MemberEvent{Member: "s-2", Instance: "s", Kind: "assigned", State: "leaderless", Generation: 4})},
 		}, Fine, Likely, "rebalanced twice: 2 members joined", 2},
 	}
 }
@@ -60,8 +60,8 @@ func TestKIP848MemberLogs(t *testing.T) {
 	for _, test := range epochCases() {
 		d := Diagnose("g", slices.Concat(test.seen...), Limits{})
 		v := d.Verdicts[0]
-		if d.Rebalances != test.rebalances || v.Cause != test.cause || v.Sure != test.sure || !strings.Contains(v.Says, test.says) {
-			t.Errorf("%s: got %d rebalances, want %d and a %s %s saying %q; verdicts: %+v", test.name, d.Rebalances, test.rebalances, test.sure, test.cause, test.says, d.Verdicts)
+		if d.Rebalances != test.rebalances || v.Cause != test.cause || v.Sure != test.confidence || !strings.Contains(v.Says, test.says) {
+			t.Errorf("%s: got %d rebalances, want %d and a %s %s saying %q; verdicts: %+v", test.name, d.Rebalances, test.rebalances, test.confidence, test.cause, test.says, d.Verdicts)
 		}
 	}
 }

@@ -9,51 +9,51 @@ import (
 
 // detectExpiredSessions finds members that were removed after a session timeout.
 func detectExpiredSessions(h *history, departures []*departure) []*finding {
-	v := find(SessionExpired, Possible, "")
+	verdict := newFinding(SessionExpired, Possible, "")
 	members := map[string]watch.MemberRef{}
 	names := map[identity][]*departure{}
 	var at []time.Time
-	static, modern := true, true
+	static, isKIP848 := true, true
 	for _, d := range departures {
-		hasBetterCause := d.rebalance.by != nil && d.rebalance.by != v && d.sure != Certain
-		if d.how != howExpired || hasBetterCause {
+		hasBetterCause := d.rebalance.claimedBy != nil && d.rebalance.claimedBy != verdict && d.confidence != Certain
+		if d.kind != departureExpired || hasBetterCause {
 			continue
 		}
-		if d.sure.rank() < v.Sure.rank() {
-			v.Sure = d.sure
+		if d.confidence.rank() < verdict.Sure.rank() {
+			verdict.Sure = d.confidence
 		}
 		at = append(at, d.rebalance.at)
 		members[d.member.ID] = d.member.MemberRef
 		names[identityOf(d.member.MemberRef)] = append(names[identityOf(d.member.MemberRef)], d)
-		static, modern = static && d.member.Instance != nil, modern && d.rebalance.after.Type != "classic"
-		v.Evidence = append(v.Evidence, d.why...)
-		v.quote(d.rebalance.at, d.rebalance.source, fmt.Sprintf("%s: %s", generationOf(d.rebalance), changes(d.rebalance)))
-		v.claim(d.rebalance, d.returned)
+		static, isKIP848 = static && d.member.Instance != nil, isKIP848 && d.rebalance.after.Type != "classic"
+		verdict.Evidence = append(verdict.Evidence, d.evidence...)
+		verdict.addEvidence(d.rebalance.at, d.rebalance.source, fmt.Sprintf("%s: %s", generationOf(d.rebalance), describeChanges(d.rebalance)))
+		verdict.claim(d.rebalance, d.returned)
 	}
 	if len(members) == 0 {
 		return nil
 	}
-	v.Members = sortedRefs(members)
-	called := namedAll(v.Members)
+	verdict.Members = sortedRefs(members)
+	label := memberNames(verdict.Members)
 	if len(names) == 1 {
-		called = describeClient(v.Members[0])
+		label = describeClient(verdict.Members[0])
 	}
-	v.Says = fmt.Sprintf("The coordinator removed %s after a session timeout, %s.", called, frequency(at))
+	verdict.Says = fmt.Sprintf("The coordinator removed %s after a session timeout, %s.", label, frequency(at))
 	ordinary := "a process was killed on purpose, or a host was suspended or rebooted"
-	do := doKeepSession
+	remedy := adviceKeepSession
 	switch {
 	case static:
-		ordinary, do = "the member was stopped for that long on purpose", doKeepStatic
-		if modern {
-			do = doKeepStaticOfGroup
+		ordinary, remedy = "the member was stopped for that long on purpose", adviceKeepStatic
+		if isKIP848 {
+			remedy = adviceKeepStaticOfGroup
 		}
-	case modern:
-		do = doKeepSessionOfGroup
+	case isKIP848:
+		remedy = adviceKeepSessionOfGroup
 	}
 	often := false
 	for _, all := range names {
 		often = often || isOften(len(all), meanGap(all))
 	}
-	v.Do = unlessOften(often, ordinary, h.advise(do))
-	return []*finding{v}
+	verdict.Do = unlessOften(often, ordinary, h.advise(remedy))
+	return []*finding{verdict}
 }

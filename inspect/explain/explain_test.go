@@ -68,7 +68,7 @@ func hurried(o Observation) Observation {
 	return o
 }
 
-func said(seconds float64, s MemberEvent) Observation {
+func loggedEvent(seconds float64, s MemberEvent) Observation {
 	return Observation{At: at(seconds), Source: SourceMember, Said: &s}
 }
 
@@ -81,12 +81,12 @@ func causesOf(d Diagnosis) []Cause {
 }
 
 type verdictCase struct {
-	name   string
-	seen   []Observation
-	causes []Cause
-	sure   Sureness
-	says   string
-	quotes string
+	name       string
+	seen       []Observation
+	causes     []Cause
+	confidence Sureness
+	says       string
+	quotes     string
 }
 
 func verdictCases() []verdictCase {
@@ -96,9 +96,9 @@ func verdictCases() []verdictCase {
 	other := a
 	other.Topics = []string{"orders", "payments"}
 	yes, no := true, false
-	classic, modern := member("k-1"), member("m-1")
-	classic.Classic, modern.Classic = &yes, &no
-	mixed := polled(9, "Stable", classic, modern)
+	classic, kip848 := member("k-1"), member("m-1")
+	classic.Classic, kip848.Classic = &yes, &no
+	mixed := polled(9, "Stable", classic, kip848)
 	mixed.Look.Type = "consumer"
 	slowPlan := logged(20, 2, a, b, c)
 	slowPlan.Record.Entered = at(14)
@@ -112,16 +112,16 @@ func verdictCases() []verdictCase {
 		{"gone, and back after the log of the group had ended", []Observation{logged(0, 1, a, b), logged(10, 2, a), {At: at(20), Source: SourceLog, Record: &watch.GroupRecord{Tombstone: true}}, logged(40, 1, a, member("b-2"))}, []Cause{Fine}, Possible, "was back 30s later", ""},
 		{"the last one left gracefully", []Observation{logged(0, 1, a, b), logged(60, 2, a), logged(90, 3), polled(800, "Empty")}, []Cause{Empty}, Certain, `has had no members for 11m50s: the last one, "a-1", went away.`, `generation 3: "a-1" went away`},
 		{"the last one left gracefully, and before that one crashed", []Observation{
-			logged(0, 1, a, b), logged(80, 2, a), said(80, MemberEvent{Member: "b-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"}), said(1599, MemberEvent{Member: "a-1", Kind: "left"}), logged(1600, 3), polled(2400, "Empty"),
+			logged(0, 1, a, b), logged(80, 2, a), loggedEvent(80, MemberEvent{Member: "b-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"}), loggedEvent(1599, MemberEvent{Member: "a-1", Kind: "left"}), logged(1600, 3), polled(2400, "Empty"),
 		}, []Cause{Empty, SessionExpired}, Certain, `"a-1", went away.`, "reported that it left"},
-		{"the last one crashed", slices.Concat([]Observation{logged(0, 1, a), logged(80, 2), polled(90, "Empty")}, commits(1, 60, 1, 0, 1), []Observation{said(80, MemberEvent{Member: "a-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"})}), []Cause{SessionExpired}, Certain, "after a session timeout", ""},
+		{"the last one crashed", slices.Concat([]Observation{logged(0, 1, a), logged(80, 2), polled(90, "Empty")}, commits(1, 60, 1, 0, 1), []Observation{loggedEvent(80, MemberEvent{Member: "a-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"})}), []Cause{SessionExpired}, Certain, "after a session timeout", ""},
 		{"no members", []Observation{polled(0, "Empty"), polled(9, "Empty")}, []Cause{Empty}, Certain, "no members", ""},
 		{"no group", []Observation{{At: at(0), Source: SourcePoll, Absent: true}}, []Cause{Empty}, Certain, "does not exist", ""},
 		{
 			"one leaves every 45 s", []Observation{
 				logged(0, 1, a, b), logged(10, 2, a, b, member("x-1")), logged(45, 3, a, b), logged(50, 4, a, b, member("x-2")),
 				logged(90, 5, a, b), logged(95, 6, a, b, member("x-3")), logged(135, 7, a, b),
-				said(44.5, MemberEvent{Member: "x-1", Kind: "left"}),
+				loggedEvent(44.5, MemberEvent{Member: "x-1", Kind: "left"}),
 			}, []Cause{LeavesRepeatedly}, Certain, `The client "x" at 10.0.0.1 leaves the group and comes back, every 45s, 3 times.`, "35s after it had joined",
 		},
 		{
@@ -178,24 +178,24 @@ func verdictCases() []verdictCase {
 			}, []Cause{Fine}, Likely, "rebalanced 3 times", "",
 		},
 		{"a static member replaced in its place", []Observation{logged(0, 1, static(a), static(b)), logged(20, 1, static(a), static(member("b-2", 2, 3))), polled(25, "Stable", static(a), static(member("b-2", 2, 3)))}, []Cause{Fine}, Certain, "", ""},
-		{"said that its session ended", []Observation{logged(0, 1, a, b), logged(20, 2, a), said(21, MemberEvent{Member: "b-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"})}, []Cause{SessionExpired}, Certain, `"b"`, "reported that it had lost its membership"},
+		{"said that its session ended", []Observation{logged(0, 1, a, b), logged(20, 2, a), loggedEvent(21, MemberEvent{Member: "b-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"})}, []Cause{SessionExpired}, Certain, `"b"`, "reported that it had lost its membership"},
 		{
 			"frozen, and logs its eviction", []Observation{
 				polled(0, "Stable", a, b), polled(1, "PreparingRebalance", a, b, member("d-1")), polled(11, "PreparingRebalance", a, b, member("d-1")),
 				polled(11.5, "CompletingRebalance", a, member("d-1")), polled(12, "Stable", a, member("d-1", 2)),
-				said(13, MemberEvent{Member: "b-1", Kind: "fenced", Error: "did not acknowledge in time"}), said(13.2, MemberEvent{Member: "b-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"}),
+				loggedEvent(13, MemberEvent{Member: "b-1", Kind: "fenced", Error: "did not acknowledge in time"}), loggedEvent(13.2, MemberEvent{Member: "b-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"}),
 			}, []Cause{SessionExpired}, Certain, `the client "b"`, "did not acknowledge in time",
 		},
 		{
 			"frozen, and hardly any time to rejoin", []Observation{
 				hurried(polled(0, "Stable", a, b)), hurried(polled(1, "PreparingRebalance", a, b, member("d-1"))), hurried(polled(11, "PreparingRebalance", a, b, member("d-1"))),
 				hurried(polled(11.5, "CompletingRebalance", a, member("d-1"))), hurried(polled(12, "Stable", a, member("d-1", 2))),
-				said(13, MemberEvent{Member: "b-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"}),
+				loggedEvent(13, MemberEvent{Member: "b-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"}),
 			}, []Cause{SessionExpired}, Certain, `the client "b"`, "UNKNOWN_MEMBER_ID",
 		},
 		{
 			"quiet, and one says that it was out", []Observation{
-				polled(0, "Stable", a, b), polled(9, "Stable", a, b), said(4, MemberEvent{Member: "z-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"}),
+				polled(0, "Stable", a, b), polled(9, "Stable", a, b), loggedEvent(4, MemberEvent{Member: "z-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"}),
 			}, []Cause{Fine}, Possible, "reported that it was out of the group", "UNKNOWN_MEMBER_ID",
 		},
 		{
@@ -207,13 +207,13 @@ func verdictCases() []verdictCase {
 		{
 			"waited for, and identified by member logs", []Observation{
 				polled(0, "Stable", a, b), polled(1, "PreparingRebalance", a, b, c), polled(7, "PreparingRebalance", a, b, c), polled(9, "Stable", a, b, c),
-				said(1.5, MemberEvent{Member: "a-1", Kind: "joining"}), said(8, MemberEvent{Member: "b-1", Kind: "joining"}),
+				loggedEvent(1.5, MemberEvent{Member: "a-1", Kind: "joining"}), loggedEvent(8, MemberEvent{Member: "b-1", Kind: "joining"}),
 			}, []Cause{SlowToRejoin}, Certain, `for "b-1" to rejoin`, "was the last to report joining",
 		},
 		{
 			"still waits, but not for the evicted member that tries to rejoin", []Observation{
 				polled(0, "Stable", a, b, c), polled(1, "PreparingRebalance", a, c), polled(12, "PreparingRebalance", a, c),
-				said(1.5, MemberEvent{Member: "a-1", Kind: "joining"}), said(9, MemberEvent{Member: "b-1", Kind: "joining"}),
+				loggedEvent(1.5, MemberEvent{Member: "a-1", Kind: "joining"}), loggedEvent(9, MemberEvent{Member: "b-1", Kind: "joining"}),
 			}, []Cause{SlowToRejoin}, Possible, "the member could not be identified", "for at least 11s",
 		},
 		{
@@ -256,7 +256,7 @@ func verdictCases() []verdictCase {
 			}, []Cause{Fine}, Certain, "rebalanced twice: 1 member joined; 1 rebalance followed from an earlier one", "",
 		},
 		{"not stable, and no more is seen", []Observation{polled(0, "CompletingRebalance", a), polled(9, "PreparingRebalance", a, b)}, []Cause{Unexplained}, Possible, "not been stable for at least 9s", ""},
-		{"rejected", []Observation{polled(0, "Stable", a), said(3, MemberEvent{ClientID: "new", Kind: "lost", Error: "INCONSISTENT_GROUP_PROTOCOL: no"})}, []Cause{ProtocolMismatch}, Certain, `"new"`, "was rejected"},
+		{"rejected", []Observation{polled(0, "Stable", a), loggedEvent(3, MemberEvent{ClientID: "new", Kind: "lost", Error: "INCONSISTENT_GROUP_PROTOCOL: no"})}, []Cause{ProtocolMismatch}, Certain, `"new"`, "was rejected"},
 		{"between types", []Observation{mixed}, []Cause{BetweenTypes}, Certain, `"k-1" still uses the classic protocol`, "1 of 2 members"},
 		{"the same again, for no reason seen", []Observation{logged(0, 1, a, b), logged(60, 2, a, b), logged(120, 3, a, b)}, []Cause{Unexplained}, Possible, "2 of 2 rebalances", "the same members rejoined"},
 		{
@@ -277,8 +277,8 @@ func TestVerdicts(t *testing.T) {
 				t.Fatalf("got causes %v, want %v; verdicts: %s", causesOf(d), test.causes, got)
 			}
 			v := d.Verdicts[0]
-			if v.Sure != test.sure || !strings.Contains(v.Says, test.says) || !strings.Contains(fmt.Sprint(v.Evidence), test.quotes) {
-				t.Errorf("want %s saying %q with evidence %q, got %s", test.sure, test.says, test.quotes, got)
+			if v.Sure != test.confidence || !strings.Contains(v.Says, test.says) || !strings.Contains(fmt.Sprint(v.Evidence), test.quotes) {
+				t.Errorf("want %s saying %q with evidence %q, got %s", test.confidence, test.says, test.quotes, got)
 			}
 			shuffled := slices.Clone(test.seen)
 			slices.Reverse(shuffled)
@@ -321,7 +321,7 @@ func TestRandomObservations(t *testing.T) {
 			case 6:
 				s := MemberEvent{Member: fmt.Sprintf("a-%d", random.IntN(4)), ClientID: "a", Kind: []string{"syncing", "assigned", "closed", "lost"}[random.IntN(4)], Generation: int32(random.IntN(9))}
 				s.State = []string{"", "leaderless"}[random.IntN(2)]
-				seen = append(seen, said(when, s))
+				seen = append(seen, loggedEvent(when, s))
 			case 0:
 				seen = append(seen, logged(when, int32(random.IntN(30)), pick()...))
 			case 1, 2:
@@ -331,7 +331,7 @@ func TestRandomObservations(t *testing.T) {
 			case 3:
 				seen = append(seen, commits(when, when+random.Float64()*20, 0.5, int32(random.IntN(4)))...)
 			case 4:
-				seen = append(seen, said(when, MemberEvent{Member: fmt.Sprintf("a-%d", random.IntN(4)), Kind: []string{"joining", "left", "lost", "isolated"}[random.IntN(4)], Error: "UNKNOWN_MEMBER_ID"}))
+				seen = append(seen, loggedEvent(when, MemberEvent{Member: fmt.Sprintf("a-%d", random.IntN(4)), Kind: []string{"joining", "left", "lost", "isolated"}[random.IntN(4)], Error: "UNKNOWN_MEMBER_ID"}))
 			case 5:
 				seen = append(seen, Observation{At: at(when), Source: SourcePoll, Topic: &TopicSize{"orders", random.IntN(4)}})
 			}

@@ -14,21 +14,21 @@ type finding struct {
 	keepsUp bool    // for Fine: the lag was sampled, and raises no doubt
 }
 
-func find(cause Cause, sure Sureness, do string) *finding {
-	return &finding{Verdict: Verdict{Cause: cause, Sure: sure, Do: do}}
+func newFinding(cause Cause, confidence Sureness, remedy string) *finding {
+	return &finding{Verdict: Verdict{Cause: cause, Sure: confidence, Do: remedy}}
 }
 
 // claim attributes rebalances to f, skipping nil and already claimed ones.
 func (f *finding) claim(rebalances ...*rebalance) {
 	for _, r := range rebalances {
-		if r != nil && r.by == nil {
-			r.by = f
+		if r != nil && r.claimedBy == nil {
+			r.claimedBy = f
 			f.Explains++
 		}
 	}
 }
 
-func (v *Verdict) quote(at time.Time, source Source, text string) {
+func (v *Verdict) addEvidence(at time.Time, source Source, text string) {
 	v.Evidence = append(v.Evidence, Evidence{At: at.UTC(), Source: source, Text: text})
 }
 
@@ -46,24 +46,24 @@ const maxAccountTimes = 20
 // ordinary and the unexplained ones.
 func countByCause(h *history, ordinary *finding, all []*finding) []Account {
 	accounts := []Account{}
-	add := func(by *finding, of Account) {
+	add := func(claimant *finding, account Account) {
 		for _, r := range h.rebalances {
-			if r.by == by {
-				of.Rebalances++
-				of.At = append(of.At, r.at.UTC())
-				if by == ordinary && r.isForLoad() {
-					of.AutoBalance++
+			if r.claimedBy == claimant {
+				account.Rebalances++
+				account.At = append(account.At, r.at.UTC())
+				if claimant == ordinary && r.isForLoad() {
+					account.AutoBalance++
 				}
 			}
 		}
-		if of.Rebalances == 0 {
+		if account.Rebalances == 0 {
 			return
 		}
-		slices.SortFunc(of.At, time.Time.Compare)
-		if n := len(of.At); n > maxAccountTimes {
-			of.At = slices.Concat(of.At[:maxAccountTimes/2], of.At[n-maxAccountTimes/2:])
+		slices.SortFunc(account.At, time.Time.Compare)
+		if n := len(account.At); n > maxAccountTimes {
+			account.At = slices.Concat(account.At[:maxAccountTimes/2], account.At[n-maxAccountTimes/2:])
 		}
-		accounts = append(accounts, of)
+		accounts = append(accounts, account)
 	}
 	routine, rest := Account{Cause: Fine}, Account{Cause: Unexplained}
 	for i, f := range all {

@@ -41,7 +41,7 @@ func (b rebalanceBuilder) reportedGenerations() []*reportedGeneration {
 			continue
 		}
 		switch s.Kind {
-		case "elected", "planned", "assigned":
+		case eventElected, eventPlanned, eventAssigned:
 		default:
 			continue
 		}
@@ -64,13 +64,13 @@ func (b rebalanceBuilder) reportedGenerations() []*reportedGeneration {
 			}
 		}
 		switch s.Kind {
-		case "elected":
+		case eventElected:
 			r.elected, r.leader = o.At, s.Member
 			continue
-		case "planned":
+		case eventPlanned:
 			r.leader, r.causes = s.Member, s.Causes
 			r.causesKnown = len(s.Causes) > 0 && !slices.ContainsFunc(s.Causes, func(c MemberEventCause) bool { return c.Kind == "first" })
-		case "assigned":
+		case eventAssigned:
 			r.assigned[s.Member] = s
 		}
 		if r.at.IsZero() {
@@ -91,7 +91,7 @@ func (obs *observations) serverSideAt(member string, at time.Time) bool {
 		if o.At.After(at) {
 			break
 		}
-		serverSide = o.Said.Kind == "leaderless"
+		serverSide = o.Said.Kind == eventLeaderless
 	}
 	return serverSide
 }
@@ -111,23 +111,23 @@ func (b rebalanceBuilder) inferMembers(all []*reportedGeneration) {
 	lastAssigned, ended := map[string]time.Time{}, map[string]time.Time{} // each member's last assignment and first exit
 	for _, o := range b.events {
 		switch o.Said.Kind {
-		case "assigned":
+		case eventAssigned:
 			lastAssigned[o.Said.Member] = o.At
-		case "closed", "left", "lost":
+		case eventClosed, eventLeft, eventLost:
 			ended[o.Said.Member] = cmp.Or(ended[o.Said.Member], o.At)
 		}
 	}
 	ref := func(id string) watch.MemberRef {
-		if said := b.eventsBy[id]; len(said) > 0 {
-			return refOf(*said[len(said)-1].Said)
+		if events := b.eventsBy[id]; len(events) > 0 {
+			return refOf(*events[len(events)-1].Said)
 		}
 		return watch.MemberRef{ID: id, ClientID: nameIn(id)}
 	}
 	isGone := func(id string, at time.Time) bool {
-		saidEnd := !ended[id].IsZero() && !ended[id].After(at.Add(time.Second))
+		loggedEnd := !ended[id].IsZero() && !ended[id].After(at.Add(time.Second))
 		last, reported := lastAssigned[id]
 		// A member that logs a later generation only missed a short-lived one.
-		return reported && !last.After(at) && (end.Sub(at) >= logDelay || saidEnd)
+		return reported && !last.After(at) && (end.Sub(at) >= logDelay || loggedEnd)
 	}
 	members := map[string]bool{}
 	for _, r := range all {
@@ -160,10 +160,10 @@ func (b rebalanceBuilder) inferMembers(all []*reportedGeneration) {
 }
 
 // subscribed returns the topics of the member's last join up to a time, or nil.
-func (obs *observations) subscribed(id string, by time.Time) []string {
-	said := obs.eventsBy[id]
-	for _, o := range slices.Backward(said[:firstFrom(said, by.Add(1))]) {
-		if o.Said.Kind == "joining" && o.Said.Topics != nil {
+func (obs *observations) subscribed(id string, deadline time.Time) []string {
+	events := obs.eventsBy[id]
+	for _, o := range slices.Backward(events[:firstFrom(events, deadline.Add(1))]) {
+		if o.Said.Kind == eventJoining && o.Said.Topics != nil {
 			return o.Said.Topics
 		}
 	}
@@ -190,7 +190,7 @@ func (b rebalanceBuilder) rebalancesFromEvents(reported []*reportedGeneration, f
 // logs to each rebalance.
 func (b rebalanceBuilder) annotateFromEvents(reported []*reportedGeneration) {
 	for _, r := range b.rebalances {
-		i := slices.IndexFunc(reported, func(t *reportedGeneration) bool { return t.isOf(r) })
+		i := slices.IndexFunc(reported, func(t *reportedGeneration) bool { return t.matches(r) })
 		if i < 0 {
 			continue
 		}
@@ -218,8 +218,8 @@ func (b rebalanceBuilder) annotateFromEvents(reported []*reportedGeneration) {
 	}
 }
 
-// isOf reports whether t describes r.
-func (t *reportedGeneration) isOf(r *rebalance) bool {
+// matches reports whether t describes r.
+func (t *reportedGeneration) matches(r *rebalance) bool {
 	apart := r.at.Sub(t.at).Abs()
 	if r.source == SourcePoll {
 		// Polls of a classic group have no generation, so match by time.
@@ -237,10 +237,10 @@ func (b rebalanceBuilder) joinedBetween(before, after *reportedGeneration) (firs
 		if o.At.After(after.at) {
 			break
 		}
-		if g := o.Said.Generation; (o.Said.Kind == "elected" || o.Said.Kind == "syncing") && g > before.generation && g < after.generation {
+		if g := o.Said.Generation; (o.Said.Kind == eventElected || o.Said.Kind == eventSyncing) && g > before.generation && g < after.generation {
 			first, last = time.Time{}, time.Time{} // that generation never completed
 		}
-		if _, ok := members[o.Said.Member]; !ok || o.Said.Kind != "joining" || !o.At.After(before.at) {
+		if _, ok := members[o.Said.Member]; !ok || o.Said.Kind != eventJoining || !o.At.After(before.at) {
 			continue
 		}
 		if first.IsZero() {
@@ -259,9 +259,9 @@ func (obs *observations) serverSideEvents() []Observation {
 		var serverSide *Observation
 		for i, o := range obs.eventsBy[id] {
 			switch o.Said.Kind {
-			case "leaderless":
+			case eventLeaderless:
 				serverSide = &obs.eventsBy[id][i]
-			case "led", "closed", "left", "lost":
+			case eventLed, eventClosed, eventLeft, eventLost:
 				serverSide = nil
 			}
 		}

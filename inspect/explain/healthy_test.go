@@ -7,8 +7,8 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// modern returns a poll of a KIP-848 group.
-func modern(seconds float64, state string, epoch int32, members ...watch.Member) Observation {
+// polledKIP848 returns a poll of a KIP-848 group.
+func polledKIP848(seconds float64, state string, epoch int32, members ...watch.Member) Observation {
 	o := polled(seconds, state, members...)
 	o.Look.Type, o.Look.Generation = "consumer", &epoch
 	return o
@@ -62,9 +62,9 @@ func TestNothingIsWrongWithHealthyGroups(t *testing.T) {
 		"a group that was just created":             {polled(0, "PreparingRebalance", one), polled(3, "PreparingRebalance", one)},
 		"a rebalance that waits for heartbeats":     {polled(0, "Stable", a, b), polled(1, "PreparingRebalance", a, b, member("c-1")), polled(4, "PreparingRebalance", a, b, member("c-1")), polled(4.5, "Stable", a, b, member("c-1"))},
 		"a topic is created and read by a newcomer": {logged(0, 1, a), logged(20, 2, a, b), {At: at(15), Source: SourcePoll, Topic: &TopicSize{"orders", 4}}},
-		"KIP-848 members hear by their heartbeat":   {modern(0, "Stable", 3, atEpoch(a, 3, 0, 1, 2)), modern(1, "Reconciling", 4, atEpoch(a, 3, 0, 1, 2), atEpoch(b, 4)), modern(5.8, "Reconciling", 4, atEpoch(a, 3, 0, 1), atEpoch(b, 4)), modern(6.3, "Stable", 4, atEpoch(a, 4, 0, 1), atEpoch(b, 4, 2, 3))},
-		"KIP-848 members join every two seconds":    {modern(0, "Stable", 3, atEpoch(a, 3, 0, 1)), modern(2, "Reconciling", 4, atEpoch(a, 3, 0, 1), b), modern(4, "Reconciling", 5, atEpoch(a, 3, 0, 1), b), modern(5, "Reconciling", 6, atEpoch(a, 5, 0, 1), b), modern(9, "Reconciling", 7, atEpoch(a, 5, 0, 1), b), modern(10, "Reconciling", 8, atEpoch(a, 7, 0, 1), b), modern(14, "Stable", 8, atEpoch(a, 8, 0, 1), b)},
-		"a KIP-848 member waits for the others":     {modern(0, "Stable", 3, atEpoch(a, 3, 0, 1), atEpoch(b, 3)), modern(20, "Stable", 3, atEpoch(a, 3, 0, 1), atEpoch(b, 3))},
+		"KIP-848 members hear by their heartbeat":   {polledKIP848(0, "Stable", 3, atEpoch(a, 3, 0, 1, 2)), polledKIP848(1, "Reconciling", 4, atEpoch(a, 3, 0, 1, 2), atEpoch(b, 4)), polledKIP848(5.8, "Reconciling", 4, atEpoch(a, 3, 0, 1), atEpoch(b, 4)), polledKIP848(6.3, "Stable", 4, atEpoch(a, 4, 0, 1), atEpoch(b, 4, 2, 3))},
+		"KIP-848 members join every two seconds":    {polledKIP848(0, "Stable", 3, atEpoch(a, 3, 0, 1)), polledKIP848(2, "Reconciling", 4, atEpoch(a, 3, 0, 1), b), polledKIP848(4, "Reconciling", 5, atEpoch(a, 3, 0, 1), b), polledKIP848(5, "Reconciling", 6, atEpoch(a, 5, 0, 1), b), polledKIP848(9, "Reconciling", 7, atEpoch(a, 5, 0, 1), b), polledKIP848(10, "Reconciling", 8, atEpoch(a, 7, 0, 1), b), polledKIP848(14, "Stable", 8, atEpoch(a, 8, 0, 1), b)},
+		"a KIP-848 member waits for the others":     {polledKIP848(0, "Stable", 3, atEpoch(a, 3, 0, 1), atEpoch(b, 3)), polledKIP848(20, "Stable", 3, atEpoch(a, 3, 0, 1), atEpoch(b, 3))},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := Diagnose("g", seen, Limits{})
@@ -78,29 +78,29 @@ func TestNothingIsWrongWithHealthyGroups(t *testing.T) {
 func TestSlowKIP848Reconciliation(t *testing.T) {
 	a, b := member("a-1", 0, 1), member("b-1", 2, 3)
 	revoking := []Observation{
-		modern(0, "Stable", 3, atEpoch(a, 3, 0, 1, 2, 3)),
-		modern(1, "Reconciling", 4, atEpoch(a, 3, 0, 1, 2, 3), atEpoch(b, 4)),
-		modern(4, "Reconciling", 4, atEpoch(a, 3, 0, 1), atEpoch(b, 4)),
-		modern(12, "Reconciling", 4, atEpoch(a, 3, 0, 1), atEpoch(b, 4)),
+		polledKIP848(0, "Stable", 3, atEpoch(a, 3, 0, 1, 2, 3)),
+		polledKIP848(1, "Reconciling", 4, atEpoch(a, 3, 0, 1, 2, 3), atEpoch(b, 4)),
+		polledKIP848(4, "Reconciling", 4, atEpoch(a, 3, 0, 1), atEpoch(b, 4)),
+		polledKIP848(12, "Reconciling", 4, atEpoch(a, 3, 0, 1), atEpoch(b, 4)),
 	}
 	unresponsive := []Observation{
-		modern(0, "Stable", 3, atEpoch(a, 3, 0, 1, 2, 3)),
-		modern(1, "Reconciling", 4, atEpoch(a, 3, 0, 1, 2, 3), atEpoch(b, 4)),
-		modern(12, "Reconciling", 4, atEpoch(a, 3, 0, 1, 2, 3), atEpoch(b, 4)),
+		polledKIP848(0, "Stable", 3, atEpoch(a, 3, 0, 1, 2, 3)),
+		polledKIP848(1, "Reconciling", 4, atEpoch(a, 3, 0, 1, 2, 3), atEpoch(b, 4)),
+		polledKIP848(12, "Reconciling", 4, atEpoch(a, 3, 0, 1, 2, 3), atEpoch(b, 4)),
 	}
 	for _, test := range []struct {
-		name   string
-		seen   []Observation
-		sure   Sureness
-		quotes string
+		name       string
+		seen       []Observation
+		confidence Sureness
+		quotes     string
 	}{
 		{"revocation observed", revoking, Certain, `"a-1" had to revoke orders-2, orders-3, and had not done so after 8s`},
 		{"no revocation observed", unresponsive, Likely, `"a-1" stayed at epoch 3, behind its group, for at least 11s`},
 	} {
 		d := Diagnose("g", test.seen, Limits{})
 		v := d.Verdicts[0]
-		if len(d.Verdicts) != 1 || v.Cause != SlowToRejoin || v.Sure != test.sure || len(v.Members) != 1 || v.Members[0].ID != "a-1" || fmt.Sprint(v.Evidence[0].Text) != test.quotes {
-			t.Errorf("%s: got verdicts %+v, want only SlowToRejoin (%s) for a-1 with evidence %q", test.name, d.Verdicts, test.sure, test.quotes)
+		if len(d.Verdicts) != 1 || v.Cause != SlowToRejoin || v.Sure != test.confidence || len(v.Members) != 1 || v.Members[0].ID != "a-1" || fmt.Sprint(v.Evidence[0].Text) != test.quotes {
+			t.Errorf("%s: got verdicts %+v, want only SlowToRejoin (%s) for a-1 with evidence %q", test.name, d.Verdicts, test.confidence, test.quotes)
 		}
 	}
 }

@@ -41,12 +41,12 @@ func with(assignor string, o Observation) Observation {
 }
 
 type historyCase struct {
-	name  string
-	seen  []Observation
-	cause Cause
-	sure  Sureness
-	says  string
-	do    string
+	name       string
+	seen       []Observation
+	cause      Cause
+	confidence Sureness
+	says       string
+	remedy     string
 	// never lists causes that would be false accusations.
 	never []Cause
 }
@@ -103,7 +103,7 @@ func historyCases() []historyCase {
 	twoApps = append(twoApps, logged(450, 9, first, second))
 	epochs := []Observation{}
 	for i := range 8 {
-		epochs = append(epochs, modern(float64(i)*8, "Reconciling", int32(10+i), atEpoch(a, 9, 0, 1, 2, 3), atEpoch(b, int32(10+i))))
+		epochs = append(epochs, polledKIP848(float64(i)*8, "Reconciling", int32(10+i), atEpoch(a, 9, 0, 1, 2, 3), atEpoch(b, int32(10+i))))
 	}
 	var preparing []Observation
 	preparing = append(preparing, polled(0, "Stable", a, b, c))
@@ -216,8 +216,8 @@ func historyCases() []historyCase {
 		},
 		{
 			"static members leave, and are back", []Observation{
-				logged(0, 1, a, static(b), static(c)), said(9.5, MemberEvent{Member: "b-1", Kind: "left"}), logged(10, 2, a, static(c)), logged(40, 3, a, static(b2), static(c)),
-				said(99.5, MemberEvent{Member: "c-1", Kind: "left"}), logged(100, 4, a, static(b2)), logged(130, 5, a, static(b2), static(c2)),
+				logged(0, 1, a, static(b), static(c)), loggedEvent(9.5, MemberEvent{Member: "b-1", Kind: "left"}), logged(10, 2, a, static(c)), logged(40, 3, a, static(b2), static(c)),
+				loggedEvent(99.5, MemberEvent{Member: "c-1", Kind: "left"}), logged(100, 4, a, static(b2)), logged(130, 5, a, static(b2), static(c2)),
 			}, Fine, Likely, "members went away twice, and were back", "without leaving", []Cause{RollingRestart},
 		},
 		{"candidates are restarted one after the other", elected[0], RollingRestart, Likely, "2 members were restarted one after the other, within 20s: a rolling restart.", "Restart the leader last", nil},
@@ -262,8 +262,8 @@ func TestHistoriesOfRealGroups(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			d := Diagnose("g", test.seen, Limits{})
 			v := d.Verdicts[0]
-			if v.Cause != test.cause || v.Sure != test.sure || !strings.Contains(v.Says, test.says) || !strings.Contains(v.Do, test.do) {
-				t.Errorf("want %s (%s) saying %q with advice %q first, got %+v", test.cause, test.sure, test.says, test.do, d.Verdicts)
+			if v.Cause != test.cause || v.Sure != test.confidence || !strings.Contains(v.Says, test.says) || !strings.Contains(v.Do, test.remedy) {
+				t.Errorf("want %s (%s) saying %q with advice %q first, got %+v", test.cause, test.confidence, test.says, test.remedy, d.Verdicts)
 			}
 			for _, v := range d.Verdicts {
 				if softwareOf(lastRecorded(test.seen)) == candidates && strings.Contains(strings.ToLower(v.Do), "instance") {

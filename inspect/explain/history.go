@@ -85,7 +85,7 @@ func newObservations(group string, all []Observation, limits Limits) *observatio
 			obs.events = append(obs.events, o)
 			if s := o.Said; s.Member != "" {
 				obs.eventsBy[s.Member] = append(obs.eventsBy[s.Member], o)
-				if s.Kind == "leaderless" || s.Kind == "led" {
+				if s.Kind == eventLeaderless || s.Kind == eventLed {
 					obs.assignorSwitches[s.Member] = append(obs.assignorSwitches[s.Member], o)
 				}
 				if s.RebalanceTimeout > 0 {
@@ -123,16 +123,16 @@ func (obs *observations) endTime() time.Time {
 // and departures that they show.
 type history struct {
 	*observations
-	rebalances []*rebalance
-	gone       []*departure
-	founders   map[identity][]time.Time // when each client was an initial member of a new or recreated group
-	isReported bool                     // member logs have generations or epochs
+	rebalances    []*rebalance
+	allDepartures []*departure
+	founders      map[identity][]time.Time // when each client was an initial member of a new or recreated group
+	isReported    bool                     // member logs have generations or epochs
 }
 
 func newHistory(group string, all []Observation, limits Limits) *history {
 	h := &history{observations: newObservations(group, all, limits), founders: map[identity][]time.Time{}}
 	rebalanceBuilder{h}.build()
-	h.gone = departureClassifier{h}.departures()
+	h.allDepartures = departureClassifier{h}.departures()
 	h.excuseWithheld()
 	return h
 }

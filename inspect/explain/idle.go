@@ -22,31 +22,31 @@ func (h *history) whyNotIdle(m watch.Member, r *rebalance, last time.Time, silen
 	var waited, expected float64
 	for _, topic := range m.Assigned {
 		for _, p := range topic.Partitions {
-			was := -1
+			previous := -1
 			before := 0
 			after := 0
 			repeated := 0
 			all := h.commits[partition{topic.Topic, p}]
 			for i := firstFrom(all, since.Add(1)); i < len(all) && all[i].At.Before(r.at); i++ {
-				if was < 0 {
-					was = i
+				if previous < 0 {
+					previous = i
 				} else if all[i].Commit.Offset == all[i-1].Commit.Offset && !h.isRebalanceCommit(all[i].At) {
 					repeated++
 				}
 				before = i
 			}
 			most = max(most, repeated)
-			if was < 0 {
+			if previous < 0 {
 				continue
 			}
 			for i := before + 1; i < len(all) && all[i].At.Sub(r.at) <= caughtUpWithin; i++ {
 				after = i
 			}
-			took := all[before].At.Sub(all[was].At).Seconds()
+			took := all[before].At.Sub(all[previous].At).Seconds()
 			if after == 0 || took < 1 {
 				continue
 			}
-			rate := float64(all[before].Commit.Offset-all[was].Commit.Offset) / took
+			rate := float64(all[before].Commit.Offset-all[previous].Commit.Offset) / took
 			waited += float64(all[after].Commit.Offset - all[before].Commit.Offset)
 			// Require about half of the silent period's records: an idle partition
 			// would have only those that arrived afterwards.
@@ -73,7 +73,7 @@ func (h *history) assignedSince(m watch.Member, r *rebalance) time.Time {
 		if !earlier.at.After(since) {
 			continue
 		}
-		if earlier.is(m.ID) != nil && !sameAssignment(earlier, m) {
+		if earlier.memberAfter(m.ID) != nil && !sameAssignment(earlier, m) {
 			since = earlier.at
 		}
 	}

@@ -13,15 +13,15 @@ import (
 func (c departureClassifier) loggedLeave(d *departure) bool {
 	from := d.rebalance.waitedOr(d.rebalance.at).Add(-2 * time.Minute)
 	to := d.rebalance.at.Add(2 * time.Minute)
-	said := c.firstEvent(d.member, from, to, "left")
-	if said == nil && d.member.Instance == nil {
-		said = c.firstEvent(d.member, from, to, "closed")
+	report := c.firstEvent(d.member, from, to, eventLeft)
+	if report == nil && d.member.Instance == nil {
+		report = c.firstEvent(d.member, from, to, eventClosed)
 	}
-	if said == nil {
+	if report == nil {
 		return false
 	}
-	d.how, d.sure = howLeft, Certain
-	d.quote(said.At, SourceMember, fmt.Sprintf("%s reported that it left", named(d.member.MemberRef)))
+	d.kind, d.confidence = departureLeft, Certain
+	d.addEvidence(report.At, SourceMember, fmt.Sprintf("%s reported that it left", memberName(d.member.MemberRef)))
 	return true
 }
 
@@ -34,18 +34,18 @@ func (c departureClassifier) loggedEviction(d *departure) bool {
 		return false
 	}
 	from, to := r.at.Add(-overlapWithin), r.at.Add(2*time.Minute)
-	said := c.firstEvent(d.member, from, to, "fenced")
-	if said == nil {
-		said = c.firstEvent(d.member, from, to, "lost")
+	report := c.firstEvent(d.member, from, to, eventFenced)
+	if report == nil {
+		report = c.firstEvent(d.member, from, to, eventLost)
 	}
-	if said == nil {
+	if report == nil {
 		return false
 	}
-	d.how, d.sure = howExpired, Likely
+	d.kind, d.confidence = departureExpired, Likely
 	if r.source == SourceMember {
-		d.sure = Possible // the removal itself was not observed
+		d.confidence = Possible // the removal itself was not observed
 	}
-	d.quote(said.At, SourceMember, fmt.Sprintf("%s reported that it was out of the group: %s", named(d.member.MemberRef), said.Said.Error))
+	d.addEvidence(report.At, SourceMember, fmt.Sprintf("%s reported that it was out of the group: %s", memberName(d.member.MemberRef), report.Said.Error))
 	return true
 }
 
@@ -53,14 +53,14 @@ func (c departureClassifier) loggedEviction(d *departure) bool {
 // leave, as for a crashed or disconnected process. The log may be incomplete,
 // so the result is never certain.
 func (c departureClassifier) assumeExpired(d *departure) {
-	said := c.eventsBy[d.member.ID]
+	events := c.eventsBy[d.member.ID]
 	hasLog := false
-	for _, o := range said {
-		hasLog = hasLog || o.Said.Kind == "joining" || o.Said.Kind == "assigned"
+	for _, o := range events {
+		hasLog = hasLog || o.Said.Kind == eventJoining || o.Said.Kind == eventAssigned
 	}
-	last := lastBefore(said, d.rebalance.at, func(s MemberEvent) bool {
+	last := lastBefore(events, d.rebalance.at, func(s MemberEvent) bool {
 		switch s.Kind {
-		case "syncing", "elected", "planned", "assigned":
+		case eventSyncing, eventElected, eventPlanned, eventAssigned:
 			return true // these events follow a coordinator response
 		}
 		return false
@@ -69,22 +69,22 @@ func (c departureClassifier) assumeExpired(d *departure) {
 	if !hasLog || last == nil || session == 0 || d.rebalance.at.Sub(last.At) < session*8/10 {
 		return // no usable log, or too early for a session timeout
 	}
-	d.how = howExpired
-	isOut := func(s MemberEvent) bool { return s.Kind == "fenced" || s.Kind == "lost" }
-	if o := lastBefore(said, d.rebalance.at.Add(2*time.Minute), isOut); o != nil && o.At.After(d.rebalance.at.Add(-2*time.Minute)) {
-		d.sure = Likely
-		d.quote(o.At, SourceMember, fmt.Sprintf("%s reported that it was out of the group: %s", named(d.member.MemberRef), o.Said.Error))
+	d.kind = departureExpired
+	isOut := func(s MemberEvent) bool { return s.Kind == eventFenced || s.Kind == eventLost }
+	if o := lastBefore(events, d.rebalance.at.Add(2*time.Minute), isOut); o != nil && o.At.After(d.rebalance.at.Add(-2*time.Minute)) {
+		d.confidence = Likely
+		d.addEvidence(o.At, SourceMember, fmt.Sprintf("%s reported that it was out of the group: %s", memberName(d.member.MemberRef), o.Said.Error))
 	} else {
-		d.sure = Possible
-		d.quote(last.At, SourceMember, fmt.Sprintf("%s did not report leaving, or its log ends earlier: its last event is %q; its session timeout is %s", named(d.member.MemberRef), last.Said.Kind, about.Duration(session)))
+		d.confidence = Possible
+		d.addEvidence(last.At, SourceMember, fmt.Sprintf("%s did not report leaving, or its log ends earlier: its last event is %q; its session timeout is %s", memberName(d.member.MemberRef), last.Said.Kind, about.Duration(session)))
 	}
 }
 
-// lastBefore returns the last matching observation at or before by, or nil.
-func lastBefore(all []Observation, by time.Time, fits func(MemberEvent) bool) *Observation {
+// lastBefore returns the last matching observation at or before the deadline, or nil.
+func lastBefore(all []Observation, deadline time.Time, fits func(MemberEvent) bool) *Observation {
 	var last *Observation
 	for i := range all {
-		if all[i].At.After(by) {
+		if all[i].At.After(deadline) {
 			break
 		}
 		if fits(*all[i].Said) {
@@ -96,13 +96,13 @@ func lastBefore(all []Observation, by time.Time, fits func(MemberEvent) bool) *O
 
 // causesOf returns the causes of one kind that the leader logged.
 func (r *rebalance) causesOf(kind string) []MemberEventCause {
-	var of []MemberEventCause
+	var matching []MemberEventCause
 	for _, c := range r.causes {
 		if c.Kind == kind {
-			of = append(of, c)
+			matching = append(matching, c)
 		}
 	}
-	return of
+	return matching
 }
 
 // describeCauses formats the causes that the leader logged.
@@ -111,7 +111,7 @@ func (r *rebalance) describeCauses() string {
 	for _, c := range r.causes {
 		words = append(words, c.String())
 	}
-	return few(words, ", ")
+	return abbreviateList(words, ", ")
 }
 
 // refIn returns the group's reference to a member, or one derived from its ID.

@@ -70,14 +70,14 @@ type MemberEventCause struct {
 
 // String describes the cause in a few words.
 func (c MemberEventCause) String() string {
-	words := c.Kind
+	description := c.Kind
 	if subject := cmp.Or(c.Member, c.Topic); subject != "" {
-		words += fmt.Sprintf(" %q", subject)
+		description += fmt.Sprintf(" %q", subject)
 	}
 	if c.Detail != "" {
-		words += ": " + c.Detail
+		description += ": " + c.Detail
 	}
-	return words
+	return description
 }
 
 func isTypeMismatch(err error) bool {
@@ -85,10 +85,33 @@ func isTypeMismatch(err error) bool {
 	return is
 }
 
+// The values of MemberEvent.Kind that the analysis uses.
+const (
+	eventJoining          = "joining"
+	eventSyncing          = "syncing"
+	eventElected          = "elected"
+	eventPlanned          = "planned"
+	eventAssigned         = "assigned"
+	eventIsolated         = "isolated"
+	eventFallback         = "fallback"
+	eventFenced           = "fenced"
+	eventAcknowledged     = "acknowledged"
+	eventLost             = "lost"
+	eventLeaderless       = "leaderless"
+	eventLed              = "led"
+	eventClosed           = "closed"
+	eventLeft             = "left"
+	eventHandlerFailed    = "handler-failed"
+	eventPartitionStopped = "partition-stopped"
+	eventBlocked          = "blocked"
+	eventStalled          = "stalled"
+	eventRecovered        = "recovered"
+)
+
 // membershipKinds are the kinds of membership events that the analysis uses.
 var membershipKinds = map[string]bool{
-	"joining": true, "syncing": true, "elected": true, "planned": true, "assigned": true, "isolated": true,
-	"fenced": true, "acknowledged": true, "lost": true, "leaderless": true, "led": true, "closed": true, "left": true,
+	eventJoining: true, eventSyncing: true, eventElected: true, eventPlanned: true, eventAssigned: true, eventIsolated: true,
+	eventFenced: true, eventAcknowledged: true, eventLost: true, eventLeaderless: true, eventLed: true, eventClosed: true, eventLeft: true,
 }
 
 // isWarning reports whether the event was logged as a warning or an error.
@@ -99,7 +122,7 @@ func (s *MemberEvent) isWarning() bool {
 
 // isLoss reports whether an error put the member out of the group.
 func (s *MemberEvent) isLoss() bool {
-	return s.Error != "" && (s.Kind == "lost" || s.Kind == "fenced")
+	return s.Error != "" && (s.Kind == eventLost || s.Kind == eventFenced)
 }
 
 // isAnalyzed reports whether a detector uses the event.
@@ -118,7 +141,7 @@ func (s *MemberEvent) isRelevant() bool {
 // isAboutPartition reports whether the event tells why a partition does not advance, or that it does again.
 func (s *MemberEvent) isAboutPartition() bool {
 	switch s.Kind {
-	case "handler-failed", "partition-stopped", "blocked", "stalled", "recovered":
+	case eventHandlerFailed, eventPartitionStopped, eventBlocked, eventStalled, eventRecovered:
 		return s.Topic != ""
 	}
 	return false

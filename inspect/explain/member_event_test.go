@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-func TestReadSaid(t *testing.T) {
+func TestReadMemberEvents(t *testing.T) {
 	lines := `{"time":"2026-01-02T03:04:05Z","member":"m-1","kind":"lost","error":"UNKNOWN_MEMBER_ID"}
 {"time":"2026-01-02T03:04:06Z","level":"INFO","msg":"group member joining","group":"g","member":"m-2"}
 {"time":"2026-01-02T03:04:06Z","level":"INFO","msg":"an order was handled"}
@@ -25,25 +25,25 @@ not JSON
 {"time":"2026-01-02T03:04:07Z","msg":"of another service","error":{"code":5},"topics":"all"}
 {"time":"2026-01-02T03:04:07Z","msg":"group member isolated","kafka":{"group":"other"}}
 `
-	heard, err := ReadMemberEvents(strings.NewReader(lines), "g", start)
-	all := heard.Said
-	if err != nil || heard.Lines != 11 || heard.Skipped != 2 || heard.Early != 1 || len(all) != 3 {
-		t.Fatalf("got %v, %+v, want 11 lines: 2 skipped, 1 early and 3 events", err, heard)
+	parsed, err := ReadMemberEvents(strings.NewReader(lines), "g", start)
+	all := parsed.Said
+	if err != nil || parsed.Lines != 11 || parsed.Skipped != 2 || parsed.Early != 1 || len(all) != 3 {
+		t.Fatalf("got %v, %+v, want 11 lines: 2 skipped, 1 early and 3 events", err, parsed)
 	}
 	if !reflect.DeepEqual(*all[0].Said, MemberEvent{Member: "m-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"}) || all[1].Said.Kind != "joining" || all[2].Said.Kind != "left" || all[2].Said.Error != "closed" {
 		t.Errorf("got events %+v, %+v, %+v, want lost, joining, and left with an error", all[0].Said, all[1].Said, all[2].Said)
 	}
 	long := strings.Repeat("x", 2<<20) + "\n" + lines
-	if heard, err := ReadMemberEvents(strings.NewReader(long), "g", start); err != nil || heard.Skipped != 3 || len(heard.Said) != 3 {
-		t.Errorf("after a 2 MiB line: got %v, %+v, want 3 skipped lines and 3 events", err, heard)
+	if parsed, err := ReadMemberEvents(strings.NewReader(long), "g", start); err != nil || parsed.Skipped != 3 || len(parsed.Said) != 3 {
+		t.Errorf("after a 2 MiB line: got %v, %+v, want 3 skipped lines and 3 events", err, parsed)
 	}
 }
 
-func TestReadSaidKeepsWhatItReadBeforeAnError(t *testing.T) {
+func TestReadMemberEventsKeepsWhatItReadBeforeAnError(t *testing.T) {
 	failed := errors.New("the disk is gone")
 	lines := io.MultiReader(strings.NewReader(line(1, `"kind":"lost","member":"a-1"`)+line(2, `"kind":"left","member":"a-1"`)), iotest.ErrReader(failed))
-	if heard, err := ReadMemberEvents(lines, "g", start); !errors.Is(err, failed) || heard.Skipped != 0 || len(heard.Said) != 2 {
-		t.Errorf("got %v, %+v, want the read error and 2 events", err, heard)
+	if parsed, err := ReadMemberEvents(lines, "g", start); !errors.Is(err, failed) || parsed.Skipped != 0 || len(parsed.Said) != 2 {
+		t.Errorf("got %v, %+v, want the read error and 2 events", err, parsed)
 	}
 }
 
@@ -64,15 +64,15 @@ func TestLinesWithoutAMemberAreIgnored(t *testing.T) {
 		line(1, `"event":"http_request"`) + line(2, `"msg":"closed"`) + line(3, `"event":"left","generation":3000000000`),
 		line(1, `"msg":"x","error":{"code":1}`) + line(2, `"msg":"x","group":7`) + line(3, `"msg":"x","member":7`),
 	} {
-		heard, err := ReadMemberEvents(strings.NewReader(lines), "g", start)
-		if err != nil || heard.Skipped != 0 || len(heard.Said) != 0 {
-			t.Errorf("got %v, %+v, want no events and no skipped lines for %s", err, heard, lines)
+		parsed, err := ReadMemberEvents(strings.NewReader(lines), "g", start)
+		if err != nil || parsed.Skipped != 0 || len(parsed.Said) != 0 {
+			t.Errorf("got %v, %+v, want no events and no skipped lines for %s", err, parsed, lines)
 		}
 	}
 	// A caller may also pass events without a member directly.
 	nameless := []Observation{
-		polled(0, "Stable", member("a-1", 0)), said(1, MemberEvent{Kind: "elected", Generation: 3}), said(6, MemberEvent{Kind: "planned", Generation: 3}),
-		said(7, MemberEvent{Member: "a-1", Kind: "isolated"}), polled(9, "Stable", member("a-1", 0)),
+		polled(0, "Stable", member("a-1", 0)), loggedEvent(1, MemberEvent{Kind: "elected", Generation: 3}), loggedEvent(6, MemberEvent{Kind: "planned", Generation: 3}),
+		loggedEvent(7, MemberEvent{Member: "a-1", Kind: "isolated"}), polled(9, "Stable", member("a-1", 0)),
 	}
 	if d := Diagnose("g", nameless, Limits{}); d.Verdicts[0].Cause != Fine || len(d.Verdicts) != 1 {
 		t.Errorf("got verdicts %+v, want only Fine", d.Verdicts)
@@ -96,8 +96,8 @@ func TestHeardWithout(t *testing.T) {
 		{line(1, `"msg":"an order was handled"`), `none of its 1 line is about membership of group "g"; pass its members' logs, as written by slog's JSON handler`},
 		{hundreds.String(), `none of its 205 lines is about group "g"; 205 are about "g-000", "g-001", "g-002", "g-003", "g-004" and 96 or more other groups`},
 	} {
-		heard, err := ReadMemberEvents(strings.NewReader(test.lines), "g", start)
-		if got := heard.Without("g"); err != nil || got != test.want {
+		parsed, err := ReadMemberEvents(strings.NewReader(test.lines), "g", start)
+		if got := parsed.Without("g"); err != nil || got != test.want {
 			t.Errorf("got error %v and %q, want %q", err, got, test.want)
 		}
 	}
@@ -106,11 +106,11 @@ func TestHeardWithout(t *testing.T) {
 // Elections get their own advice. A rejected candidate may not have an ID yet.
 func TestElectionVerdicts(t *testing.T) {
 	const rejected = `"protocol":"groupkit-election-v1","err":"group \"g\" is no election: INCONSISTENT_GROUP_PROTOCOL"`
-	heard, err := ReadMemberEvents(strings.NewReader(line(1, `"msg":"election lost","group":"g","member":"",`+rejected)), "g", start)
-	if err != nil || len(heard.Said) != 1 || heard.Said[0].Said.Kind != "lost" {
-		t.Fatalf("got %v, %+v, want one lost event", err, heard)
+	parsed, err := ReadMemberEvents(strings.NewReader(line(1, `"msg":"election lost","group":"g","member":"",`+rejected)), "g", start)
+	if err != nil || len(parsed.Said) != 1 || parsed.Said[0].Said.Kind != "lost" {
+		t.Fatalf("got %v, %+v, want one lost event", err, parsed)
 	}
-	v := Diagnose("g", append(heard.Said, polled(2, "Stable", member("a-1", 0))), Limits{}).Verdicts[0]
+	v := Diagnose("g", append(parsed.Said, polled(2, "Stable", member("a-1", 0))), Limits{}).Verdicts[0]
 	if v.Cause != ProtocolMismatch || v.Says != "An unidentified client is rejected: the group with this name is not an election." || !strings.Contains(v.Do, "the first argument of member.Elect") || strings.Contains(v.Do, "assignor") {
 		t.Errorf("got verdict %+v, want ProtocolMismatch advising to rename the election", v)
 	}
@@ -118,7 +118,7 @@ func TestElectionVerdicts(t *testing.T) {
 	election := polled(2, "Stable", member("a-1"))
 	assignor := "groupkit-election-v1"
 	election.Look.Assignor = &assignor
-	v = Diagnose("g", []Observation{election, said(1, MemberEvent{ClientID: "app", Kind: "lost", Error: "INCONSISTENT_GROUP_PROTOCOL"})}, Limits{}).Verdicts[0]
+	v = Diagnose("g", []Observation{election, loggedEvent(1, MemberEvent{ClientID: "app", Kind: "lost", Error: "INCONSISTENT_GROUP_PROTOCOL"})}, Limits{}).Verdicts[0]
 	if v.Cause != ProtocolMismatch || !strings.Contains(v.Do, "Consumers cannot join an election") {
 		t.Errorf("got verdict %+v, want ProtocolMismatch saying that consumers cannot join an election", v)
 	}

@@ -83,8 +83,8 @@ type membership struct {
 	had            []Had
 	// departure is how it ended, or nil if unknown.
 	departure *departure
-	// lastHeard is when the member was last known to be alive.
-	lastHeard time.Time
+	// lastAlive is when the member was last known to be alive.
+	lastAlive time.Time
 }
 
 // memberships returns all memberships by start time. A new member's starts when
@@ -131,14 +131,14 @@ func (b timelineBuilder) memberships(states []state, end time.Time) []*membershi
 	}
 	slices.SortStableFunc(all, func(a, b *membership) int { return a.From.Compare(b.From) })
 	departed := map[string][]*departure{}
-	for _, d := range b.gone {
+	for _, d := range b.allDepartures {
 		departed[d.member.ID] = append(departed[d.member.ID], d)
 	}
 	for _, l := range all {
-		l.lastHeard = l.To
+		l.lastAlive = l.To
 		for _, d := range departed[l.member.ID] {
 			if l.isGone && d.rebalance.at.After(l.From) && l.departure == nil {
-				l.departure, l.lastHeard = d, b.lastHeard(d, *l)
+				l.departure, l.lastAlive = d, b.lastAlive(d, *l)
 			}
 		}
 	}
@@ -173,14 +173,14 @@ func (l *membership) end(at time.Time) { l.To, l.had[len(l.had)-1].To = at, at }
 // records do not contain.
 const defaultSession = 45 * time.Second
 
-// lastHeard estimates when a departed member was last alive.
-func (b timelineBuilder) lastHeard(d *departure, l membership) time.Time {
+// lastAlive estimates when a departed member was last alive.
+func (b timelineBuilder) lastAlive(d *departure, l membership) time.Time {
 	r := d.rebalance
 	at := r.waitedOr(l.To)
 	switch {
-	case d.how == howLeft && d.why[0].Source == SourceMember:
-		at = d.why[0].At // from its own log
-	case d.how == howExpired:
+	case d.kind == departureLeft && d.evidence[0].Source == SourceMember:
+		at = d.evidence[0].At // from its own log
+	case d.kind == departureExpired:
 		if r.waited >= b.limits.Slow {
 			at = r.at // the group waited until the session expired
 		}

@@ -39,12 +39,12 @@ func outcomesOf(h *history, rebalances []*rebalance, departures []*departure) ou
 	}
 	returns := map[*rebalance]int{}
 	for _, d := range departures {
-		one := outcome{departure: d, back: refounded(h, d), shared: d.rebalance.sameName(d.member) > 1}
+		result := outcome{departure: d, back: refounded(h, d), shared: d.rebalance.sameName(d.member) > 1}
 		if d.returned != nil {
-			one.back = d.returned.at
+			result.back = d.returned.at
 			returns[d.returned]++
 		}
-		all.gone[d.rebalance] = append(all.gone[d.rebalance], one)
+		all.gone[d.rebalance] = append(all.gone[d.rebalance], result)
 	}
 	for _, r := range rebalances {
 		all.joined += max(0, len(r.joined)-returns[r])
@@ -70,20 +70,20 @@ func refounded(h *history, d *departure) time.Time {
 
 // changes describes a rebalance and the outcomes of its departures.
 func (f outcomes) changes(r *rebalance) string {
-	parts := []string{changes(r)}
+	parts := []string{describeChanges(r)}
 	var gone []watch.MemberRef
-	for _, one := range f.gone[r] {
-		name := named(one.member.MemberRef)
+	for _, result := range f.gone[r] {
+		name := memberName(result.member.MemberRef)
 		switch {
-		case one.how == howReplaced:
-		case one.successor != nil:
+		case result.kind == departureReplaced:
+		case result.successor != nil:
 			parts = append(parts, fmt.Sprintf("another member with the same name as %s had already joined", name))
-		case one.back.IsZero():
-			gone = append(gone, one.member.MemberRef)
-		case one.shared:
-			parts = append(parts, fmt.Sprintf("a member with the same name as %s joined %s later", name, about.Duration(one.away())))
-		case one.away() > 0:
-			parts = append(parts, fmt.Sprintf("%s was back %s later", name, about.Duration(one.away())))
+		case result.back.IsZero():
+			gone = append(gone, result.member.MemberRef)
+		case result.shared:
+			parts = append(parts, fmt.Sprintf("a member with the same name as %s joined %s later", name, about.Duration(result.away())))
+		case result.away() > 0:
+			parts = append(parts, fmt.Sprintf("%s was back %s later", name, about.Duration(result.away())))
 		}
 	}
 	if left := f.end.Sub(r.at); len(gone) > 0 && left >= time.Second {
@@ -91,7 +91,7 @@ func (f outcomes) changes(r *rebalance) string {
 	} else if len(gone) > 0 {
 		parts = append(parts, "the observed period ends there")
 	}
-	return few(parts, "; ")
+	return abbreviateList(parts, "; ")
 }
 
 // tally counts departures by outcome.
@@ -108,31 +108,31 @@ type tally struct {
 func (f outcomes) count() tally {
 	var n tally
 	for _, r := range f.rebalances {
-		for _, one := range f.gone[r] {
+		for _, result := range f.gone[r] {
 			switch {
-			case one.how == howReplaced:
+			case result.kind == departureReplaced:
 				n.restarted++
-			case one.successor != nil:
+			case result.successor != nil:
 				n.replaced++
-			case one.back.IsZero():
+			case result.back.IsZero():
 				if left := f.end.Sub(r.at); n.gone == 0 || left < n.left {
 					n.left = left
 				}
 				n.gone++
 			default:
 				n.back++
-				n.longest = max(n.longest, one.away())
-				if one.away() > restartWithin {
+				n.longest = max(n.longest, result.away())
+				if result.away() > restartWithin {
 					continue
 				}
 				n.soon++
-				if one.how == howUnknown {
+				if result.kind == departureUnknown {
 					n.unseen++
 				}
 				switch {
 				case r.software == candidates:
 					n.candidates++
-				case one.member.Instance != nil:
+				case result.member.Instance != nil:
 					n.static++
 				}
 			}
@@ -151,15 +151,15 @@ func (n tally) clauses() []string {
 		parts = append(parts, fmt.Sprintf("members went away %s, and were back within %s each time", times(n.back), about.Duration(n.longest)))
 	}
 	if n.restarted > 0 {
-		parts = append(parts, many(n.restarted, "static member")+" restarted")
+		parts = append(parts, countNoun(n.restarted, "static member")+" restarted")
 	}
 	if n.replaced > 0 {
-		parts = append(parts, many(n.replaced, "member")+" went away after another of the same name had joined")
+		parts = append(parts, countNoun(n.replaced, "member")+" went away after another of the same name had joined")
 	}
 	switch {
 	case n.gone == 0:
 	case n.left < time.Second:
-		parts = append(parts, fmt.Sprintf("%s went away, the last one at the end of the observed period", many(n.gone, "member")))
+		parts = append(parts, fmt.Sprintf("%s went away, the last one at the end of the observed period", countNoun(n.gone, "member")))
 		if n.gone == 1 {
 			parts[len(parts)-1] = "1 member went away at the end of the observed period"
 		}
@@ -173,11 +173,11 @@ func (n tally) clauses() []string {
 
 // summarize writes the verdict on ordinary rebalances, with advice if members
 // restarted.
-func summarize(h *history, f outcomes, v *finding) {
+func summarize(h *history, f outcomes, verdict *finding) {
 	n := f.count()
 	var parts []string
 	if f.joined > 0 {
-		parts = append(parts, many(f.joined, "member")+" joined")
+		parts = append(parts, countNoun(f.joined, "member")+" joined")
 	}
 	parts = append(parts, n.clauses()...)
 	if f.forLoad == 1 {
@@ -187,57 +187,57 @@ func summarize(h *history, f outcomes, v *finding) {
 	}
 	switch {
 	case f.requested == 0:
-	case v.Explains == 1 && (h.software == consumers || h.software == candidates):
+	case verdict.Explains == 1 && (h.software == consumers || h.software == candidates):
 		parts = append(parts, "a member requested it")
 	default:
 		parts = append(parts, describeRequested(h, f.requested))
 	}
-	if followed := v.Explains - len(f.rebalances); followed > 0 && len(parts) > 0 {
-		what := many(followed, "rebalance") + " followed from an earlier one"
+	if followed := verdict.Explains - len(f.rebalances); followed > 0 && len(parts) > 0 {
+		description := countNoun(followed, "rebalance") + " followed from an earlier one"
 		if slices.ContainsFunc(h.rebalances, (*rebalance).continuesWarmUp) {
-			what += ", because a warm handover takes three"
+			description += ", because a warm handover takes three"
 		} else if f.rebalances[0].after.Type == "classic" {
-			what += ", because cooperative groups rebalance twice"
+			description += ", because cooperative groups rebalance twice"
 		}
-		parts = append(parts, what)
+		parts = append(parts, description)
 	}
 	switch {
-	case v.Explains == 0:
-		v.Says = "Nothing else is wrong with the group."
+	case verdict.Explains == 0:
+		verdict.Says = "Nothing else is wrong with the group."
 	case len(parts) == 0:
-		v.Says = fmt.Sprintf("The group rebalanced %s without a change of members.", times(v.Explains))
+		verdict.Says = fmt.Sprintf("The group rebalanced %s without a change of members.", times(verdict.Explains))
 	default:
-		v.Says = fmt.Sprintf("The group rebalanced %s: %s.", times(v.Explains), strings.Join(parts, "; "))
+		verdict.Says = fmt.Sprintf("The group rebalanced %s: %s.", times(verdict.Explains), strings.Join(parts, "; "))
 	}
 	mayStillReturn := n.gone > 0 && n.left < restartWithin
 	if h.unobservedWaits() > 0 || mayStillReturn {
-		v.Sure = Likely
+		verdict.Sure = Likely
 	}
 	switch {
 	case n.soon == 0:
 	case n.soon == n.candidates+n.static && n.static > 0:
-		v.Do = doNothingIfPlanned + " " + doStayStatic
+		verdict.Do = adviceNothingIfPlanned + " " + adviceStayStatic
 	default:
-		v.Do = h.advise(doNothingForRestart)
+		verdict.Do = h.advise(adviceNothingForRestart)
 	}
 	if n.unseen > 0 {
-		v.Sure = Possible
-		v.Do += " " + doCheckDeparture
+		verdict.Sure = Possible
+		verdict.Do += " " + adviceCheckDeparture
 	}
 	if f.areFrequent() {
-		v.Sure = Possible
+		verdict.Sure = Possible
 		switch {
 		case f.requested > 0:
-			v.Do = strings.TrimPrefix(v.Do+" "+h.advise(doFindTrigger), doNothing+" ")
-		case v.Do == doNothing:
-			v.Do = doSlowAutoscaler
+			verdict.Do = strings.TrimPrefix(verdict.Do+" "+h.advise(adviceFindTrigger), adviceNoAction+" ")
+		case verdict.Do == adviceNoAction:
+			verdict.Do = adviceSlowAutoscaler
 		}
 	}
 }
 
 // describeRequested describes n rebalances that members requested.
 func describeRequested(h *history, n int) string {
-	rebalances := many(n, "rebalance")
+	rebalances := countNoun(n, "rebalance")
 	switch h.software {
 	case connect:
 		return rebalances + " happened without a change of workers, as when connectors or their tasks change"

@@ -46,26 +46,26 @@ func detectOverload(h *history) []*finding {
 	}
 	slices.SortStableFunc(over, func(a, b Observation) int { return cmp.Compare(b.Load.Utilization, a.Load.Utilization) })
 	worst := over[0].Load
-	v := find(Overloaded, Likely, doAddCapacity)
+	verdict := newFinding(Overloaded, Likely, adviceAddCapacity)
 	for _, o := range over {
 		l := o.Load
-		v.Members = append(v.Members, l.Member)
-		v.quote(o.At, o.Source, fmt.Sprintf("%s has a utilization of %.0f%%, and a lag of %d; its busiest partition is %s-%d", named(l.Member), 100*l.Utilization, l.Lag, l.Topic, l.Partition))
+		verdict.Members = append(verdict.Members, l.Member)
+		verdict.addEvidence(o.At, o.Source, fmt.Sprintf("%s has a utilization of %.0f%%, and a lag of %d; its busiest partition is %s-%d", memberName(l.Member), 100*l.Utilization, l.Lag, l.Topic, l.Partition))
 	}
-	v.Says = fmt.Sprintf("%s %s overloaded, at up to %.0f%% utilization; ", namedAll(v.Members), plural(len(over), "is", "are"), 100*worst.Utilization)
+	verdict.Says = fmt.Sprintf("%s %s overloaded, at up to %.0f%% utilization; ", memberNames(verdict.Members), plural(len(over), "is", "are"), 100*worst.Utilization)
 	hot := slices.MaxFunc(over, func(a, b Observation) int {
 		return cmp.Compare(a.Load.PartitionUtilization, b.Load.PartitionUtilization)
 	}).Load
 	if hot.PartitionUtilization > 1 {
-		v.Says += fmt.Sprintf("%s-%d alone needs %.0f%% of the handler time that one partition can get.", hot.Topic, hot.Partition, 100*hot.PartitionUtilization)
-		v.Do = doSplitPartition
+		verdict.Says += fmt.Sprintf("%s-%d alone needs %.0f%% of the handler time that one partition can get.", hot.Topic, hot.Partition, 100*hot.PartitionUtilization)
+		verdict.Do = adviceSplitPartition
 	} else {
-		v.Says += fmt.Sprintf("%s-%d alone accounts for %.0f%%.", worst.Topic, worst.Partition, 100*worst.PartitionUtilization)
+		verdict.Says += fmt.Sprintf("%s-%d alone accounts for %.0f%%.", worst.Topic, worst.Partition, 100*worst.PartitionUtilization)
 	}
 	if worst.Inherited || worst.Utilization < 1.1 || lagGrowth(h) <= -minLagGrowth { // 10% is the error of the measurement
-		v.Sure = Possible
+		verdict.Sure = Possible
 	}
-	return []*finding{v}
+	return []*finding{verdict}
 }
 
 const (
@@ -125,44 +125,44 @@ func detectGrowingLag(h *history) []*finding {
 	if least[1] <= least[0] || least[2] <= least[1] || float64(least[2]-most[0]) < jitter {
 		return nil
 	}
-	v := find(FallingBehind, Likely, doCatchUp)
+	verdict := newFinding(FallingBehind, Likely, adviceCatchUp)
 	if span < lastingGrowth || slices.ContainsFunc(h.waits, func(w wait) bool { return w.to.After(first.At) }) {
-		v.Sure, v.Do = Possible, doConfirmGrowth+" "+v.Do
+		verdict.Sure, verdict.Do = Possible, adviceConfirmGrowth+" "+verdict.Do
 	}
-	v.Says = fmt.Sprintf("The group is falling behind: its lag grew from %d to %d in %s.", first.Lag.Lag, last.Lag.Lag, about.Duration(span))
-	v.quote(last.At, last.Source, fmt.Sprintf("%d offsets arrived in that time, and %d were committed", arrived, consumed))
-	return []*finding{v}
+	verdict.Says = fmt.Sprintf("The group is falling behind: its lag grew from %d to %d in %s.", first.Lag.Lag, last.Lag.Lag, about.Duration(span))
+	verdict.addEvidence(last.At, last.Source, fmt.Sprintf("%d offsets arrived in that time, and %d were committed", arrived, consumed))
+	return []*finding{verdict}
 }
 
 // addLag adds the lag to the evidence of a [Fine] verdict. It lowers the verdict to [Possible] if
 // the lag grew without catching up, or if a standing backlog was not seen to shrink.
-func addLag(h *history, v *finding) {
+func addLag(h *history, verdict *finding) {
 	n := len(h.lags)
 	if n == 0 {
 		return
 	}
 	first, last := h.lags[0], h.lags[n-1]
-	v.quote(last.At, last.Source, fmt.Sprintf("its lag is %d", last.Lag.Lag))
+	verdict.addEvidence(last.At, last.Source, fmt.Sprintf("its lag is %d", last.Lag.Lag))
 	growth := lagGrowth(h)
 	span := last.At.Sub(first.At)
 	least := slices.MinFunc(h.lags, byLag).Lag.Lag
 	arrived := growth + last.Lag.Committed - first.Lag.Committed
 	// Without a backlog, the lag consists of transaction markers.
 	isStanding := len(h.backlogs) > 0 && least >= minLagGrowth && float64(least)*span.Seconds() >= float64(arrived)*standingLag.Seconds()
-	do := doConfirmGrowth
+	remedy := adviceConfirmGrowth
 	switch {
 	case growth >= minLagGrowth && (slices.IsSortedFunc(h.lags, byLag) || least >= arrived):
-		v.Says += fmt.Sprintf(" But its lag grew from %d to %d in %s.", first.Lag.Lag, last.Lag.Lag, about.Duration(span))
+		verdict.Says += fmt.Sprintf(" But its lag grew from %d to %d in %s.", first.Lag.Lag, last.Lag.Lag, about.Duration(span))
 	case isStanding && !lagShrinks(h):
-		v.Says += fmt.Sprintf(" But it has a backlog of %d offsets that was not seen to shrink.", last.Lag.Lag)
+		verdict.Says += fmt.Sprintf(" But it has a backlog of %d offsets that was not seen to shrink.", last.Lag.Lag)
 		if span >= 2*lastingGrowth { // it has been observed for longer
-			do = doCatchUp
+			remedy = adviceCatchUp
 		}
 	case slices.ContainsFunc(h.loads, isOverloaded): // other members may account for the shrinking
-		v.Says += " Its lag is shrinking, but a member was recently overloaded."
+		verdict.Says += " Its lag is shrinking, but a member was recently overloaded."
 	default:
-		v.keepsUp = true
+		verdict.keepsUp = true
 		return
 	}
-	v.Sure, v.Do = Possible, strings.TrimPrefix(v.Do+" "+do, doNothing+" ")
+	verdict.Sure, verdict.Do = Possible, strings.TrimPrefix(verdict.Do+" "+remedy, adviceNoAction+" ")
 }

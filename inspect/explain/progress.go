@@ -77,14 +77,14 @@ func detectStalls(h *history) []*finding {
 
 // stallFinding quotes the backlogs, and also returns the most telling one.
 func stallFinding(h *history, cause Cause, backlogs []Observation) (*finding, *Backlog) {
-	v := find(cause, Possible, "")
+	verdict := newFinding(cause, Possible, "")
 	slices.SortStableFunc(backlogs, func(a, b Observation) int { return cmp.Compare(b.Backlog.Waited, a.Backlog.Waited) })
 	worst := backlogs[0].Backlog
 	members := map[string]watch.MemberRef{}
 	for _, o := range backlogs {
 		b := o.Backlog
-		if v.Sure == Possible && isStalled(h, o) && !b.Unconfirmed {
-			v.Sure, worst = Likely, b
+		if verdict.Sure == Possible && isStalled(h, o) && !b.Unconfirmed {
+			verdict.Sure, worst = Likely, b
 		}
 		position, owner := "has no committed offset", "it has no owner now"
 		if b.Committed != nil {
@@ -92,12 +92,12 @@ func stallFinding(h *history, cause Cause, backlogs []Observation) (*finding, *B
 		}
 		if b.Owner != nil {
 			members[b.Owner.ID] = *b.Owner
-			owner = "its owner is " + named(*b.Owner)
+			owner = "its owner is " + memberName(*b.Owner)
 		}
-		v.quote(o.At, o.Source, fmt.Sprintf("%s %s, with a lag of %d; %s", b.name(), position, b.Lag, owner))
+		verdict.addEvidence(o.At, o.Source, fmt.Sprintf("%s %s, with a lag of %d; %s", b.name(), position, b.Lag, owner))
 	}
-	v.Members = sortedRefs(members)
-	return v, worst
+	verdict.Members = sortedRefs(members)
+	return verdict, worst
 }
 
 // waitedIn describes how long records have waited in worst, one of n partitions.
@@ -109,20 +109,20 @@ func waitedIn(worst *Backlog, n int) string {
 		text = "up to " + text
 	}
 	if n > 1 {
-		text += ", and also in " + many(n-1, "other partition")
+		text += ", and also in " + countNoun(n-1, "other partition")
 	}
 	return text
 }
 
 func blockedFinding(h *history, backlogs []Observation) *finding {
-	v, worst := stallFinding(h, OpenTransaction, backlogs)
+	verdict, worst := stallFinding(h, OpenTransaction, backlogs)
 	t := worst.Transaction
-	v.Says = fmt.Sprintf("Records have waited for %s: read_committed consumers cannot read past offset %d while %s is open.", waitedIn(worst, len(backlogs)), t.Offset, t)
-	v.Do = doFindProducer
+	verdict.Says = fmt.Sprintf("Records have waited for %s: read_committed consumers cannot read past offset %d while %s is open.", waitedIn(worst, len(backlogs)), t.Offset, t)
+	verdict.Do = adviceFindProducer
 	if t.ID != nil && t.AbortsIn != nil {
-		v.Do = fmt.Sprintf("Restart the producer whose transactional.id is %q, which aborts the transaction. Otherwise the coordinator aborts it in %s. Restarting or adding consumers does not help.", *t.ID, about.Duration(t.AbortsIn.Duration()))
+		verdict.Do = fmt.Sprintf("Restart the producer whose transactional.id is %q, which aborts the transaction. Otherwise the coordinator aborts it in %s. Restarting or adding consumers does not help.", *t.ID, about.Duration(t.AbortsIn.Duration()))
 	}
-	return v
+	return verdict
 }
 
 // isStalled reports whether a backlog has waited under an owner for long enough, or has outlasted
@@ -133,7 +133,7 @@ func isStalled(h *history, o Observation) bool {
 
 // ownersGone counts the owners that went away while a backlog, observed at now, was waiting.
 func ownersGone(h *history, b *Backlog, now time.Time) (n int) {
-	for _, d := range h.gone {
+	for _, d := range h.allDepartures {
 		if now.Sub(d.rebalance.at) <= b.Waited && contains(d.member.Assigned, partition{b.Topic, b.Partition}) {
 			n++
 		}
@@ -142,8 +142,8 @@ func ownersGone(h *history, b *Backlog, now time.Time) (n int) {
 }
 
 func contains(list []watch.TopicPartitions, p partition) bool {
-	return slices.ContainsFunc(list, func(of watch.TopicPartitions) bool {
-		return of.Topic == p.topic && slices.Contains(of.Partitions, p.partition)
+	return slices.ContainsFunc(list, func(assigned watch.TopicPartitions) bool {
+		return assigned.Topic == p.topic && slices.Contains(assigned.Partitions, p.partition)
 	})
 }
 
@@ -186,18 +186,18 @@ func selfAssigned(h *history) time.Time {
 // withProgress adds the group's progress to the findings about its rebalances. A problem replaces
 // the verdict Fine, and precedes every verdict that does not name a fault.
 func withProgress(h *history, ordinary *finding, all []*finding) []*finding {
-	if v := ordinary; v.Cause == Empty {
+	if verdict := ordinary; verdict.Cause == Empty {
 		if at := selfAssigned(h); !at.IsZero() {
-			v.Cause = Fine
-			v.Sure = Likely
-			v.Do = doNothing
-			v.Members = nil
-			v.Says = "The group has no members, but its offsets keep advancing: its consumers assign partitions themselves, as Flink does."
-			v.quote(at, h.commitSource(), "the last commit that advanced an offset")
+			verdict.Cause = Fine
+			verdict.Sure = Likely
+			verdict.Do = adviceNoAction
+			verdict.Members = nil
+			verdict.Says = "The group has no members, but its offsets keep advancing: its consumers assign partitions themselves, as Flink does."
+			verdict.addEvidence(at, h.commitSource(), "the last commit that advanced an offset")
 			slices.SortStableFunc(all, func(a, b *finding) int { return cmp.Compare(a.Sure.rank(), b.Sure.rank()) }) // Empty was Certain
 		} else if len(h.backlogs) > 0 {
 			worst := slices.MaxFunc(h.backlogs, func(a, b Observation) int { return cmp.Compare(a.Backlog.Waited, b.Backlog.Waited) })
-			v.Says += fmt.Sprintf(" Records have waited for %s.", waitedIn(worst.Backlog, len(h.backlogs)))
+			verdict.Says += fmt.Sprintf(" Records have waited for %s.", waitedIn(worst.Backlog, len(h.backlogs)))
 		}
 	}
 	found := slices.Concat(detectStalls(h), failedChecks(h, CheckProgress), detectOverload(h))

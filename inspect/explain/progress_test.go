@@ -11,11 +11,11 @@ import (
 )
 
 type progressCase struct {
-	name   string
-	seen   []Observation
-	causes []Cause
-	sure   Sureness
-	text   string // in the first verdict or its advice
+	name       string
+	seen       []Observation
+	causes     []Cause
+	confidence Sureness
+	text       string // in the first verdict or its advice
 }
 
 // waiting returns a stall of orders-0 at offset 7, observed at 600s, after applying change.
@@ -65,8 +65,8 @@ func progressCases() []progressCase {
 func TestVerdictsOnProgress(t *testing.T) {
 	for _, test := range progressCases() {
 		d := Diagnose("g", test.seen, Limits{})
-		if v := d.Verdicts[0]; !slices.Equal(causesOf(d), test.causes) || v.Sure != test.sure || !strings.Contains(v.Says+v.Do, test.text) {
-			t.Errorf("%s: got %+v, want %v, the first %s and with %q", test.name, d.Verdicts, test.causes, test.sure, test.text)
+		if v := d.Verdicts[0]; !slices.Equal(causesOf(d), test.causes) || v.Sure != test.confidence || !strings.Contains(v.Says+v.Do, test.text) {
+			t.Errorf("%s: got %+v, want %v, the first %s and with %q", test.name, d.Verdicts, test.causes, test.confidence, test.text)
 		}
 		for i, v := range d.Verdicts {
 			want := 0
@@ -115,7 +115,7 @@ func TestSelfAssignedConsumersDoNotOutrankACertainFault(t *testing.T) {
 	a, b := member("a-1", 0), member("b-1", 1)
 	seen := []Observation{
 		polled(0, "Stable", a, b), polled(9, "Stable", a, b), polled(10, "Stable", b),
-		said(11, MemberEvent{Member: "a-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"}),
+		loggedEvent(11, MemberEvent{Member: "a-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"}),
 		polled(300, "Stable", b), polled(301, "Empty"), polled(600, "Empty"),
 	}
 	got := causesOf(Diagnose("g", append(seen, commits(400, 600, 10, 0)...), Limits{}))

@@ -50,10 +50,10 @@ type rebalance struct {
 	// warmed is how long the group has had warm-ups in all, up to this rebalance.
 	warmed   time.Duration
 	software software
-	// by is the finding that explains the rebalance, or nil. follows means that
+	// claimedBy is the finding that explains the rebalance, or nil. follows means that
 	// it is the second phase of the previous one.
-	by      *finding
-	follows bool
+	claimedBy *finding
+	follows   bool
 
 	// The remaining fields are lazily computed caches, which keep the analysis of
 	// large groups from being quadratic.
@@ -68,16 +68,16 @@ type rebalance struct {
 	lastCommit, secondCommit time.Time
 }
 
-// was returns a member's state before the rebalance, or nil.
-func (r *rebalance) was(id string) *watch.Member {
+// memberBefore returns a member's state before the rebalance, or nil.
+func (r *rebalance) memberBefore(id string) *watch.Member {
 	if r.wereByID == nil {
 		r.wereByID = refsByID(r.before)
 	}
 	return r.wereByID[id]
 }
 
-// is returns a member's state after the rebalance, or nil.
-func (r *rebalance) is(id string) *watch.Member {
+// memberAfter returns a member's state after the rebalance, or nil.
+func (r *rebalance) memberAfter(id string) *watch.Member {
 	if r.areByID == nil {
 		r.areByID = refsByID(r.after)
 	}
@@ -220,18 +220,18 @@ func (b rebalanceBuilder) assignTimeOf(record *watch.GroupRecord, before, after 
 func replaced(before, after watch.Group) map[string]watch.Member {
 	joined, left := compare(before, after)
 	instances := map[string]watch.Member{}
-	for _, is := range joined {
-		if is.Instance != nil {
-			instances[*is.Instance] = is
+	for _, current := range joined {
+		if current.Instance != nil {
+			instances[*current.Instance] = current
 		}
 	}
 	back := map[string]watch.Member{}
-	for _, was := range left {
-		if was.Instance == nil {
+	for _, previous := range left {
+		if previous.Instance == nil {
 			continue
 		}
-		if is, there := instances[*was.Instance]; there {
-			back[was.ID] = is
+		if current, present := instances[*previous.Instance]; present {
+			back[previous.ID] = current
 		}
 	}
 	return back
@@ -245,7 +245,9 @@ func replacedInPlace(before, after watch.Group) bool {
 	if len(back) == 0 || len(back) != len(left) || len(back) != len(joined) {
 		return false
 	}
-	return !slices.ContainsFunc(left, func(was watch.Member) bool { return !reflect.DeepEqual(was.Assigned, back[was.ID].Assigned) })
+	return !slices.ContainsFunc(left, func(previous watch.Member) bool {
+		return !reflect.DeepEqual(previous.Assigned, back[previous.ID].Assigned)
+	})
 }
 
 func sameMembers(a, b watch.Group) bool {
@@ -299,15 +301,15 @@ func (obs *observations) waitedFor(poll *watch.Group) bool {
 }
 
 func compare(before, after watch.Group) (joined, left []watch.Member) {
-	were, are := byID(before), byID(after)
-	for _, id := range slices.Sorted(maps.Keys(are)) {
-		if _, ok := were[id]; !ok {
-			joined = append(joined, are[id])
+	membersBefore, membersAfter := byID(before), byID(after)
+	for _, id := range slices.Sorted(maps.Keys(membersAfter)) {
+		if _, ok := membersBefore[id]; !ok {
+			joined = append(joined, membersAfter[id])
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(were)) {
-		if _, ok := are[id]; !ok {
-			left = append(left, were[id])
+	for _, id := range slices.Sorted(maps.Keys(membersBefore)) {
+		if _, ok := membersAfter[id]; !ok {
+			left = append(left, membersBefore[id])
 		}
 	}
 	return joined, left

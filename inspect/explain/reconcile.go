@@ -98,7 +98,7 @@ func without(list, others []watch.TopicPartitions) []string {
 
 // detectSlowReconciliation finds KIP-848 members that are slow to revoke partitions.
 func detectSlowReconciliation(h *history, departures []*departure) []*finding {
-	v := find(SlowToRejoin, Likely, h.advise(doRevokeSooner))
+	verdict := newFinding(SlowToRejoin, Likely, h.advise(adviceRevokeSooner))
 	involved := map[string]watch.MemberRef{}
 	var longest time.Duration
 	waits := 0
@@ -109,7 +109,7 @@ func detectSlowReconciliation(h *history, departures []*departure) []*finding {
 			continue
 		}
 		involved[u.member.ID] = u.member.MemberRef
-		v.late = append(v.late, delay{u.member.ID, Span{u.last.Add(-lasted), u.last}})
+		verdict.late = append(verdict.late, delay{u.member.ID, Span{u.last.Add(-lasted), u.last}})
 		longest = max(longest, lasted)
 		waits++
 		for _, r := range h.rebalances {
@@ -118,31 +118,31 @@ func detectSlowReconciliation(h *history, departures []*departure) []*finding {
 			}
 		}
 		if u.revokingSince.IsZero() {
-			v.quote(u.since, SourcePoll, fmt.Sprintf("%s stayed at epoch %d, behind its group, for at least %s", named(u.member.MemberRef), u.epoch, about.Duration(lasted)))
+			verdict.addEvidence(u.since, SourcePoll, fmt.Sprintf("%s stayed at epoch %d, behind its group, for at least %s", memberName(u.member.MemberRef), u.epoch, about.Duration(lasted)))
 			continue
 		}
-		v.Sure = Certain
-		v.quote(u.revokingSince, SourcePoll, fmt.Sprintf("%s had to revoke %s, and had not done so after %s", named(u.member.MemberRef), few(u.revoking, ", "), about.Duration(lasted)))
+		verdict.Sure = Certain
+		verdict.addEvidence(u.revokingSince, SourcePoll, fmt.Sprintf("%s had to revoke %s, and had not done so after %s", memberName(u.member.MemberRef), abbreviateList(u.revoking, ", "), about.Duration(lasted)))
 	}
 	if len(involved) == 0 {
 		return nil
 	}
 	// This also explains members that were removed at their rebalance timeout.
-	alsoDropped(h, departures, involved, v)
+	alsoDropped(h, departures, involved, verdict)
 	if last := h.polls[len(h.polls)-1]; last.Look.Settled() {
-		v.Do = unlessOften(waits >= minRepeats, "such slow batches are rare", v.Do)
+		verdict.Do = unlessOften(waits >= minRepeats, "such slow batches are rare", verdict.Do)
 	}
-	v.Members = sortedRefs(involved)
-	v.Prolongs = len(prolonged)
-	v.Says = fmt.Sprintf("The group waited up to %s for %s to revoke partitions, %s.", about.Duration(longest), describeMembers(v.Members), times(waits))
-	return []*finding{v}
+	verdict.Members = sortedRefs(involved)
+	verdict.Prolongs = len(prolonged)
+	verdict.Says = fmt.Sprintf("The group waited up to %s for %s to revoke partitions, %s.", about.Duration(longest), describeMembers(verdict.Members), times(waits))
+	return []*finding{verdict}
 }
 
 // describeMembers names members. For a single dynamic member it adds the
 // client, because a KIP-848 member ID is only a UUID.
 func describeMembers(members []watch.MemberRef) string {
 	if len(members) == 1 && members[0].Instance == nil {
-		return fmt.Sprintf("%s (%s)", named(members[0]), describeClient(members[0]))
+		return fmt.Sprintf("%s (%s)", memberName(members[0]), describeClient(members[0]))
 	}
-	return namedAll(members)
+	return memberNames(members)
 }

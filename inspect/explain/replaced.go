@@ -43,9 +43,9 @@ func detectReplacements(h *history, departures []*departure) *finding {
 	if 2*len(pairs) < max(joined, left) {
 		return nil
 	}
-	v := find(RollingRestart, Possible, h.advise(doBeStatic))
+	verdict := newFinding(RollingRestart, Possible, h.advise(adviceBeStatic))
 	if h.software == consumers {
-		v.Do = h.advise(doBeStaticInPlace)
+		verdict.Do = h.advise(adviceBeStaticInPlace)
 	}
 	members := map[string]watch.MemberRef{}
 	var at []time.Time
@@ -54,17 +54,17 @@ func detectReplacements(h *history, departures []*departure) *finding {
 		members[p.member.ID] = p.member.MemberRef
 		at = append(at, p.rebalance.at)
 		taken[p.joined], taken[p.rebalance] = true, true
-		v.quote(p.rebalance.at, p.rebalance.source, generationOf(p.rebalance)+": "+changes(p.rebalance))
+		verdict.addEvidence(p.rebalance.at, p.rebalance.source, generationOf(p.rebalance)+": "+describeChanges(p.rebalance))
 		if p.joined != p.rebalance {
-			v.quote(p.joined.at, p.joined.source, generationOf(p.joined)+": "+changes(p.joined))
+			verdict.addEvidence(p.joined.at, p.joined.source, generationOf(p.joined)+": "+describeChanges(p.joined))
 		}
 	}
 	for r := range taken {
-		v.claim(r)
+		verdict.claim(r)
 	}
-	v.Members = sortedRefs(members)
-	v.Says = fmt.Sprintf("%s were replaced by members with other names, %s, with %s: most likely a deployment, or a drained node.", many(len(at), "member"), within(at), many(v.Explains, "rebalance"))
-	return v
+	verdict.Members = sortedRefs(members)
+	verdict.Says = fmt.Sprintf("%s were replaced by members with other names, %s, with %s: most likely a deployment, or a drained node.", countNoun(len(at), "member"), describeSpan(at), countNoun(verdict.Explains, "rebalance"))
+	return verdict
 }
 
 // replacements pairs departures with differently named members that joined at
@@ -75,11 +75,11 @@ func replacements(h *history, departures []*departure) []replacement {
 	taken := map[string]bool{}
 	for _, d := range departures {
 		isShortLived := d.began != nil && d.rebalance.at.Sub(d.began.at) <= replacedWithin
-		if d.rebalance.by != nil || d.returned != nil || d.how == howReplaced || isShortLived {
+		if d.rebalance.claimedBy != nil || d.returned != nil || d.kind == departureReplaced || isShortLived {
 			continue
 		}
 		for _, r := range h.rebalances {
-			if len(r.before.Members) == 0 || r.by != nil || r.apart(d.rebalance) > replacedWithin {
+			if len(r.before.Members) == 0 || r.claimedBy != nil || r.apart(d.rebalance) > replacedWithin {
 				continue
 			}
 			i := slices.IndexFunc(r.joined, func(m watch.Member) bool { return !taken[m.ID] && m.ID != d.member.ID })

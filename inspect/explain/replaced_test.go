@@ -34,7 +34,7 @@ type replacedCase struct {
 func replacedCases() []replacedCase {
 	a, b, b2 := static(member("a-1", 0, 1)), static(member("b-1", 2, 3)), static(member("b-2", 2, 3))
 	first, second := member("n-1", 0), member("n-2", 1)
-	modern, successor := ofKIP848(first), ofKIP848(second)
+	kip848, successor := ofKIP848(first), ofKIP848(second)
 	return []replacedCase{
 		{
 			// Kafka rewrites the record with the old state timestamp.
@@ -84,17 +84,17 @@ func replacedCases() []replacedCase {
 		},
 		{
 			"killed and restarted in a group of KIP-848", []Observation{
-				logged(0, 1, modern), logged(10, 2, modern, successor), logged(55, 3, successor),
+				logged(0, 1, kip848), logged(10, 2, kip848, successor), logged(55, 3, successor),
 			}, SessionExpired, "after a session timeout", 2,
 		},
 		{
 			"a group of KIP-848 is scaled up, and down again", []Observation{
-				logged(0, 1, modern), logged(10, 2, modern, successor), logged(2700, 3, successor),
+				logged(0, 1, kip848), logged(10, 2, kip848, successor), logged(2700, 3, successor),
 			}, Fine, "1 member joined; 1 member went away at the end of the observed period", 2,
 		},
 		{
 			"the same within a minute, and it worked until it went", slices.Concat([]Observation{
-				logged(0, 1, modern), logged(10, 2, modern, successor), logged(55, 3, successor),
+				logged(0, 1, kip848), logged(10, 2, kip848, successor), logged(55, 3, successor),
 			}, commits(1, 54.5, 0.5, 0, 1)), Fine, "went away after another of the same name had joined", 2,
 		},
 		{

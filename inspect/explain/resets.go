@@ -57,7 +57,7 @@ func failsAfterReset(h *history, b *Backlog, reset time.Time) bool {
 // detectLiveResets claims the rebalances that pause and resume the group for a live reset, unless a real
 // member also joined or left in them.
 func detectLiveResets(h *history, resetters map[string]bool) []*finding {
-	v := find(LiveReset, Certain, doNothingForReset)
+	verdict := newFinding(LiveReset, Certain, adviceNothingForReset)
 	is := func(m watch.Member) bool { return resetters[m.ID] }
 	isOther := func(m watch.Member) bool { return !resetters[m.ID] }
 	members := map[string]watch.MemberRef{}
@@ -70,16 +70,16 @@ func detectLiveResets(h *history, resetters map[string]bool) []*finding {
 				continue
 			}
 			if _, known := members[m.ID]; !known {
-				v.quote(r.at, r.source, fmt.Sprintf("%s: %s paused the group to reset its offsets", generationOf(r), describeClient(m.MemberRef)))
+				verdict.addEvidence(r.at, r.source, fmt.Sprintf("%s: %s paused the group to reset its offsets", generationOf(r), describeClient(m.MemberRef)))
 			}
 			members[m.ID] = m.MemberRef
-			v.claim(r)
+			verdict.claim(r)
 		}
 	}
-	if v.Explains == 0 {
+	if verdict.Explains == 0 {
 		return nil
 	}
-	v.Members = sortedRefs(members)
-	v.Says = fmt.Sprintf("The group was paused %s for a live offset reset.", times(len(members)))
-	return []*finding{v}
+	verdict.Members = sortedRefs(members)
+	verdict.Says = fmt.Sprintf("The group was paused %s for a live offset reset.", times(len(members)))
+	return []*finding{verdict}
 }

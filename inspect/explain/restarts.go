@@ -96,11 +96,11 @@ func isOften(n int, apart time.Duration) bool {
 // is no evidence of a slow rejoin, or of a session expiry before a successor
 // joined.
 func (d *departure) mayBeRestart() bool {
-	switch d.how {
-	case howUnknown, howLeft:
+	switch d.kind {
+	case departureUnknown, departureLeft:
 		return true
-	case howExpired:
-		return d.successor != nil || d.sure == Possible
+	case departureExpired:
+		return d.successor != nil || d.confidence == Possible
 	}
 	return false
 }
@@ -109,7 +109,7 @@ func (d *departure) mayBeRestart() bool {
 // its session expired and the client returned. A process that logged the expiry
 // itself was still alive.
 func (d *departure) mayBeKilled() bool {
-	return d.how == howExpired && d.returned != nil && d.sure != Certain
+	return d.kind == departureExpired && d.returned != nil && d.confidence != Certain
 }
 
 // meanGap returns the mean time between the departures of one client.
@@ -130,12 +130,12 @@ func detectRollingRestarts(h *history, departures []*departure, loops [][]*depar
 		returnedSoon := d.returned != nil && d.returned.at.Sub(d.rebalance.at) <= restartWithin
 		isSoonBack := d.successor != nil || returnedSoon
 		isFailure := !d.mayBeRestart() && !d.mayBeKilled()
-		return inLoop[d] || d.rebalance.by != nil || d.member.Instance != nil || !isSoonBack || isFailure
+		return inLoop[d] || d.rebalance.claimedBy != nil || d.member.Instance != nil || !isSoonBack || isFailure
 	}))
 	if len(deployments) == 0 {
 		return nil
 	}
-	v := find(RollingRestart, Likely, h.advise(doBeStatic))
+	verdict := newFinding(RollingRestart, Likely, h.advise(adviceBeStatic))
 	members := map[string]watch.MemberRef{}
 	most := 0
 	longest := ""
@@ -149,7 +149,7 @@ func detectRollingRestarts(h *history, departures []*departure, loops [][]*depar
 			all++
 			if d.mayBeKilled() {
 				killed++
-				v.Evidence = append(v.Evidence, d.why...)
+				verdict.Evidence = append(verdict.Evidence, d.evidence...)
 			}
 			back := "another member of the same name had already joined"
 			switch {
@@ -158,29 +158,29 @@ func detectRollingRestarts(h *history, departures []*departure, loops [][]*depar
 			case d.returned != nil:
 				back = "a member of the same name joined in " + generationOf(d.returned)
 			}
-			v.quote(d.rebalance.at, d.rebalance.source, fmt.Sprintf("%s: %s went away; %s", generationOf(d.rebalance), named(d.member.MemberRef), back))
-			v.claim(d.rebalance, d.returned, d.successor)
+			verdict.addEvidence(d.rebalance.at, d.rebalance.source, fmt.Sprintf("%s: %s went away; %s", generationOf(d.rebalance), memberName(d.member.MemberRef), back))
+			verdict.claim(d.rebalance, d.returned, d.successor)
 		}
 		if len(deployment) > most {
 			most = len(deployment)
-			longest = within(at)
+			longest = describeSpan(at)
 		}
 	}
-	v.Members = sortedRefs(members)
+	verdict.Members = sortedRefs(members)
 	if len(deployments) == 1 {
-		v.Says = fmt.Sprintf("%s were restarted one after the other, %s: a rolling restart.", many(most, "member"), longest)
+		verdict.Says = fmt.Sprintf("%s were restarted one after the other, %s: a rolling restart.", countNoun(most, "member"), longest)
 	} else {
-		v.Says = fmt.Sprintf("%d rolling restarts: members were restarted one after the other, up to %d of them %s.", len(deployments), most, longest)
+		verdict.Says = fmt.Sprintf("%d rolling restarts: members were restarted one after the other, up to %d of them %s.", len(deployments), most, longest)
 	}
 	if 2*killed > all && h.software != streams { // Streams does not leave the group on shutdown
-		v.Sure = Possible
-		v.Says += " The processes ended without leaving the group."
-		v.Do = h.advise(doLeaveAtStop)
+		verdict.Sure = Possible
+		verdict.Says += " The processes ended without leaving the group."
+		verdict.Do = h.advise(adviceLeaveAtStop)
 	}
 	if len(deployments) >= minRepeats {
-		v.Do += " " + doCheckThatOften
+		verdict.Do += " " + adviceCheckThatOften
 	}
-	return []*finding{v}
+	return []*finding{verdict}
 }
 
 // deploymentsIn splits time-ordered departures into deployments: runs of
@@ -205,7 +205,9 @@ func deploymentsIn(departures []*departure) [][]*departure {
 		all = append(all, []*departure{d})
 		joined = map[string]bool{d.next: true}
 	}
-	return slices.DeleteFunc(all, func(one []*departure) bool { return one[0].rebalance == one[len(one)-1].rebalance })
+	return slices.DeleteFunc(all, func(deployment []*departure) bool {
+		return deployment[0].rebalance == deployment[len(deployment)-1].rebalance
+	})
 }
 
 // detectCrashLoops returns a finding per crash-looping client, or a single finding if
@@ -213,7 +215,7 @@ func deploymentsIn(departures []*departure) [][]*departure {
 func detectCrashLoops(h *history, loops [][]*departure) []*finding {
 	var open [][]*departure
 	for _, all := range loops {
-		all = slices.DeleteFunc(slices.Clone(all), func(d *departure) bool { return d.rebalance.by != nil })
+		all = slices.DeleteFunc(slices.Clone(all), func(d *departure) bool { return d.rebalance.claimedBy != nil })
 		if len(all) > 0 {
 			open = append(open, all)
 		}
@@ -225,23 +227,23 @@ func detectCrashLoops(h *history, loops [][]*departure) []*finding {
 		}
 		return found
 	}
-	v := crashLoop(h, slices.Concat(open...))
+	verdict := crashLoop(h, slices.Concat(open...))
 	var clients []watch.MemberRef
 	most := 0
 	for _, all := range open {
 		clients = append(clients, all[0].member.MemberRef)
 		most = max(most, len(all))
 	}
-	v.Says = fmt.Sprintf("%s repeatedly leave the group and come back, each up to %s.", many(len(clients), "client"), times(most))
-	v.Do += " If that began with a deployment, roll it back."
-	return []*finding{v}
+	verdict.Says = fmt.Sprintf("%s repeatedly leave the group and come back, each up to %s.", countNoun(len(clients), "client"), times(most))
+	verdict.Do += " If that began with a deployment, roll it back."
+	return []*finding{verdict}
 }
 
 // crashLoop builds a finding from the departures of one or more clients.
 func crashLoop(h *history, all []*departure) *finding {
-	v := find(LeavesRepeatedly, Certain, h.advise(doFindCrash))
+	verdict := newFinding(LeavesRepeatedly, Certain, h.advise(adviceFindCrash))
 	if all[0].member.Instance == nil && h.software != candidates {
-		v.Do += " " + h.advise(doBeStaticMeanwhile)
+		verdict.Do += " " + h.advise(adviceBeStaticMeanwhile)
 	}
 	members := map[string]watch.MemberRef{}
 	var at []time.Time
@@ -262,29 +264,29 @@ func crashLoop(h *history, all []*departure) *finding {
 				back += ", in " + generationOf(d.returned)
 			}
 		}
-		v.quote(d.rebalance.at, d.rebalance.source, fmt.Sprintf("%s: %s went away%s%s", generationOf(d.rebalance), named(d.member.MemberRef), lived, back))
-		v.Evidence = append(v.Evidence, d.why...)
-		v.claim(d.began, d.rebalance, d.returned)
+		verdict.addEvidence(d.rebalance.at, d.rebalance.source, fmt.Sprintf("%s: %s went away%s%s", generationOf(d.rebalance), memberName(d.member.MemberRef), lived, back))
+		verdict.Evidence = append(verdict.Evidence, d.evidence...)
+		verdict.claim(d.began, d.rebalance, d.returned)
 	}
-	v.Members = sortedRefs(members)
+	verdict.Members = sortedRefs(members)
 	leaves := "leaves the group and comes back"
-	if !slices.ContainsFunc(all, func(d *departure) bool { return d.how != howUnknown }) {
-		v.Sure = Likely
+	if !slices.ContainsFunc(all, func(d *departure) bool { return d.kind != departureUnknown }) {
+		verdict.Sure = Likely
 		leaves = "goes away and comes back"
-		v.Do += " " + doObserveDeparture
+		verdict.Do += " " + adviceObserveDeparture
 	}
-	v.Says = fmt.Sprintf("%s %s, %s.", upperFirst(describeClient(all[0].member.MemberRef)), leaves, frequency(at))
+	verdict.Says = fmt.Sprintf("%s %s, %s.", upperFirst(describeClient(all[0].member.MemberRef)), leaves, frequency(at))
 	if !slices.ContainsFunc(all, func(d *departure) bool {
 		return len(d.rebalance.after.Members) > 0 || len(d.rebalance.before.Members) > 1
 	}) {
-		v.Sure = Possible
-		v.Says = fmt.Sprintf("%s is alone in the group, and %s, %s.", upperFirst(describeClient(all[0].member.MemberRef)), leaves, frequency(at))
-		v.Do = doNothingForJob + lowerFirst(v.Do)
+		verdict.Sure = Possible
+		verdict.Says = fmt.Sprintf("%s is alone in the group, and %s, %s.", upperFirst(describeClient(all[0].member.MemberRef)), leaves, frequency(at))
+		verdict.Do = adviceNothingForJob + lowerFirst(verdict.Do)
 	} else if mostStayedAway(all) {
-		v.Sure = Possible
-		v.Do = doNothingForJob + lowerFirst(v.Do)
+		verdict.Sure = Possible
+		verdict.Do = adviceNothingForJob + lowerFirst(verdict.Do)
 	}
-	return v
+	return verdict
 }
 
 // mostStayedAway reports whether most returns took longer than a restart after

@@ -21,7 +21,7 @@ func situations() []progressCase {
 	other := waiting(func(o *Backlog) { o.Partition, o.Owner = 1, &b.MemberRef })
 	unowned := waiting(func(b *Backlog) { b.Owner = nil })
 	failed := func(id string, partition int32, offset int64, records int) Observation {
-		return said(590, MemberEvent{Member: id, Kind: "handler-failed", Topic: "orders", Partition: partition, Offset: offset, Records: records, Attempt: 9, Error: "it broke"})
+		return loggedEvent(590, MemberEvent{Member: id, Kind: "handler-failed", Topic: "orders", Partition: partition, Offset: offset, Records: records, Attempt: 9, Error: "it broke"})
 	}
 	attempt := func(id string, number int) Observation {
 		o := failed(id, 0, 8, 1)
@@ -29,7 +29,7 @@ func situations() []progressCase {
 		return o
 	}
 	reported := func(seconds float64, id, kind, reason string) Observation {
-		return said(seconds, MemberEvent{Member: id, Kind: kind, Topic: "orders", Reason: reason, Error: "the details"})
+		return loggedEvent(seconds, MemberEvent{Member: id, Kind: kind, Topic: "orders", Reason: reason, Error: "the details"})
 	}
 	// lag has a sample per second, in which 100 offsets arrive.
 	lag := func(seconds int, committed func(second int64) int64) []Observation {
@@ -53,7 +53,7 @@ func situations() []progressCase {
 		return append(lag(seconds, func(s int64) int64 { return committed(s) - 9000 }), waiting(func(b *Backlog) { b.Waited, b.Stalled = time.Second, false }))
 	}
 	failedAt := func(seconds float64, offset int64, text string) Observation {
-		return said(seconds, MemberEvent{Member: "a-1", Kind: "handler-failed", Topic: "orders", Offset: offset, Records: 1, Attempt: 3, Error: text})
+		return loggedEvent(seconds, MemberEvent{Member: "a-1", Kind: "handler-failed", Topic: "orders", Offset: offset, Records: 1, Attempt: 3, Error: text})
 	}
 	// skipped has a reset past offset 6, ten seconds ago. during are the members at that time.
 	skipped := func(during []watch.Member, more ...Observation) []Observation {
@@ -135,9 +135,9 @@ func TestTheFirstAndARecentFailureOfARecordAreKept(t *testing.T) {
 	for i := range 100 {
 		fail(20+i, 3, i, 1)
 	}
-	heard, err := ReadMemberEvents(strings.NewReader(lines.String()), "g", start)
+	parsed, err := ReadMemberEvents(strings.NewReader(lines.String()), "g", start)
 	var got []int
-	for _, o := range heard.Said {
+	for _, o := range parsed.Said {
 		got = append(got, int(o.At.Sub(start).Seconds()))
 	}
 	slices.Sort(got)

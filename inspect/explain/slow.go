@@ -13,7 +13,7 @@ import (
 
 // detectSlowRejoins finds rebalances that waited a long time for members to rejoin.
 func detectSlowRejoins(h *history, departures []*departure) []*finding {
-	v := find(SlowToRejoin, Likely, "")
+	verdict := newFinding(SlowToRejoin, Likely, "")
 	involved := map[string]watch.MemberRef{}
 	var longest time.Duration
 	waits, isDropped := 0, false
@@ -22,31 +22,31 @@ func detectSlowRejoins(h *history, departures []*departure) []*finding {
 			continue
 		}
 		if slices.ContainsFunc(departures, func(d *departure) bool {
-			return d.rebalance == r && d.how == howExpired && (d.loggedExpiry || h.awaited(d) > 0 || d.returned == r)
+			return d.rebalance == r && d.kind == departureExpired && (d.loggedExpiry || h.awaited(d) > 0 || d.returned == r)
 		}) {
 			continue // the group waited for a session to expire
 		}
 		waits++
-		v.Prolongs++
+		verdict.Prolongs++
 		longest = max(longest, r.waited)
-		v.quote(r.waitedSince, r.waitSource, fmt.Sprintf("before %s the group waited for its members for at least %s%s", generationOf(r), about.Duration(r.waited), describeBound(h, r.before)))
+		verdict.addEvidence(r.waitedSince, r.waitSource, fmt.Sprintf("before %s the group waited for its members for at least %s%s", generationOf(r), about.Duration(r.waited), describeBound(h, r.before)))
 		found := false
 		for _, d := range departures {
-			if d.rebalance == r && d.how == howDropped {
+			if d.rebalance == r && d.kind == departureEvicted {
 				involved[d.member.ID] = d.member.MemberRef
-				v.Evidence = append(v.Evidence, d.why...)
-				if d.sure == Certain {
-					v.Sure = Certain
+				verdict.Evidence = append(verdict.Evidence, d.evidence...)
+				if d.confidence == Certain {
+					verdict.Sure = Certain
 				}
 				found, isDropped = true, true
-				v.claim(r, d.returned)
+				verdict.claim(r, d.returned)
 			}
 		}
 		if !found {
-			findLateMember(h, r, involved, v)
+			findLateMember(h, r, involved, verdict)
 		}
 	}
-	alsoDropped(h, departures, involved, v)
+	alsoDropped(h, departures, involved, verdict)
 	if w := h.waiting(); w != nil {
 		last := h.polls[len(h.polls)-1]
 		before := last.Look
@@ -55,48 +55,48 @@ func detectSlowRejoins(h *history, departures []*departure) []*finding {
 		}
 		waits++
 		longest = max(longest, w.preparing())
-		v.quote(w.from, SourcePoll, fmt.Sprintf("the group has waited for its members since then, for at least %s%s", about.Duration(w.preparing()), describeBound(h, *before)))
+		verdict.addEvidence(w.from, SourcePoll, fmt.Sprintf("the group has waited for its members since then, for at least %s%s", about.Duration(w.preparing()), describeBound(h, *before)))
 		open := &rebalance{at: last.At, waitedSince: w.from, before: *before, waited: w.preparing()}
 		listed := byID(*last.Look) // the group does not wait for a member that it has removed
 		open.before.Members = slices.DeleteFunc(slices.Clone(before.Members), func(m watch.Member) bool {
 			_, ok := listed[m.ID]
 			return !ok
 		})
-		findLateMember(h, open, involved, v)
+		findLateMember(h, open, involved, verdict)
 	}
 	if waits == 0 {
-		waits = slowByCommits(h, involved, v, &longest)
+		waits = slowByCommits(h, involved, verdict, &longest)
 		if waits == 0 {
 			return detectSlowReconciliation(h, departures)
 		}
 	}
-	v.Members = sortedRefs(involved)
-	v.Do = h.advise(doRejoinSooner)
+	verdict.Members = sortedRefs(involved)
+	verdict.Do = h.advise(adviceRejoinSooner)
 	if !isDropped && h.waiting() == nil {
-		v.Do = unlessOften(waits >= minRepeats, "such slow batches are rare", v.Do)
+		verdict.Do = unlessOften(waits >= minRepeats, "such slow batches are rare", verdict.Do)
 	}
 	if len(involved) > 0 {
-		v.Says = fmt.Sprintf("The group waited up to %s for %s to rejoin, %s.", about.Duration(longest), namedAll(v.Members), times(waits))
+		verdict.Says = fmt.Sprintf("The group waited up to %s for %s to rejoin, %s.", about.Duration(longest), memberNames(verdict.Members), times(waits))
 	} else {
-		v.Sure = Possible
-		v.Says = fmt.Sprintf("The group waited up to %s for a member to rejoin, %s; the member could not be identified.", about.Duration(longest), times(waits))
+		verdict.Sure = Possible
+		verdict.Says = fmt.Sprintf("The group waited up to %s for a member to rejoin, %s; the member could not be identified.", about.Duration(longest), times(waits))
 	}
-	return []*finding{v}
+	return []*finding{verdict}
 }
 
 // alsoDropped attributes the unclassified departures of a client that was
 // dropped once to the same cause.
-func alsoDropped(h *history, departures []*departure, dropped map[string]watch.MemberRef, v *finding) {
+func alsoDropped(h *history, departures []*departure, dropped map[string]watch.MemberRef, verdict *finding) {
 	names := map[identity]bool{}
 	for _, ref := range dropped {
 		names[identityOf(ref)] = true
 	}
 	for _, d := range departures {
-		if d.how != howUnknown || !names[identityOf(d.member.MemberRef)] || d.rebalance.sameName(d.member) > 1 {
+		if d.kind != departureUnknown || !names[identityOf(d.member.MemberRef)] || d.rebalance.sameName(d.member) > 1 {
 			continue
 		}
-		d.how = howDropped
-		v.claim(d.rebalance, d.returned)
+		d.kind = departureEvicted
+		verdict.claim(d.rebalance, d.returned)
 	}
 }
 
@@ -127,13 +127,13 @@ func (obs *observations) waiting() *wait {
 
 // findLateMember identifies the member that rejoined late, from member logs or
 // else from commits.
-func findLateMember(h *history, r *rebalance, involved map[string]watch.MemberRef, v *finding) {
+func findLateMember(h *history, r *rebalance, involved map[string]watch.MemberRef, verdict *finding) {
 	members := byID(r.before)
 	until := cmp.Or(r.allJoined, r.at.Add(time.Second)) // later events belong to the next rebalance
 	joins := map[string]*Observation{}                  // each member's last join
 	for i := firstFrom(h.events, r.waitedSince.Add(-time.Second)); i < len(h.events) && !h.events[i].At.After(until); i++ {
 		o := &h.events[i]
-		if _, ok := members[o.Said.Member]; ok && o.Said.Kind == "joining" {
+		if _, ok := members[o.Said.Member]; ok && o.Said.Kind == eventJoining {
 			joins[o.Said.Member] = o
 		}
 	}
@@ -149,21 +149,21 @@ func findLateMember(h *history, r *rebalance, involved map[string]watch.MemberRe
 	}
 	if last != nil && last.At.Sub(since) >= h.limits.Slow/2 {
 		involved[last.Said.Member] = members[last.Said.Member].MemberRef
-		v.late = append(v.late, delay{last.Said.Member, Span{r.waitedSince, last.At}})
-		v.Sure = Certain
-		v.quote(last.At, SourceMember, fmt.Sprintf("%s was the last to report joining, %s after the group began to wait", named(members[last.Said.Member].MemberRef), about.Duration(last.At.Sub(r.waitedSince))))
+		verdict.late = append(verdict.late, delay{last.Said.Member, Span{r.waitedSince, last.At}})
+		verdict.Sure = Certain
+		verdict.addEvidence(last.At, SourceMember, fmt.Sprintf("%s was the last to report joining, %s after the group began to wait", memberName(members[last.Said.Member].MemberRef), about.Duration(last.At.Sub(r.waitedSince))))
 		return
 	}
 	if r.waitedSince.IsZero() {
 		return
 	}
-	lateByCommits(h, r, involved, v)
+	lateByCommits(h, r, involved, verdict)
 }
 
 // lateByCommits identifies late members from commits. A member that has
 // rejoined commits nothing until the group is stable, and one that polls slowly
 // commits rarely.
-func lateByCommits(h *history, r *rebalance, involved map[string]watch.MemberRef, v *finding) {
+func lateByCommits(h *history, r *rebalance, involved map[string]watch.MemberRef, verdict *finding) {
 	counted := 0
 	var active, busy []watch.Member
 	texts := map[string]string{}
@@ -177,7 +177,7 @@ func lateByCommits(h *history, r *rebalance, involved map[string]watch.MemberRef
 		counted++
 		if last := times[len(times)-1]; last.Sub(r.waitedSince) > max(r.waited/3, time.Second) {
 			active = append(active, m)
-			texts[m.ID] = fmt.Sprintf("%s still committed %s after the group began to wait", named(m.MemberRef), about.Duration(last.Sub(r.waitedSince)))
+			texts[m.ID] = fmt.Sprintf("%s still committed %s after the group began to wait", memberName(m.MemberRef), about.Duration(last.Sub(r.waitedSince)))
 		}
 		before := slices.DeleteFunc(times, func(at time.Time) bool { return at.After(r.waitedSince) })
 		var usual time.Duration
@@ -194,7 +194,7 @@ func lateByCommits(h *history, r *rebalance, involved map[string]watch.MemberRef
 		for _, m := range r.before.Members {
 			if gap := longest[m.ID]; gap >= h.limits.Slow*2/3 && gap >= 4*others {
 				busy = append(busy, m)
-				texts[m.ID] = fmt.Sprintf("%s committed nothing for up to %s at a time, while most others committed every %s: it is slow between polls", named(m.MemberRef), about.Duration(gap), about.Duration(others))
+				texts[m.ID] = fmt.Sprintf("%s committed nothing for up to %s at a time, while most others committed every %s: it is slow between polls", memberName(m.MemberRef), about.Duration(gap), about.Duration(others))
 			}
 		}
 		late = busy
@@ -204,8 +204,8 @@ func lateByCommits(h *history, r *rebalance, involved map[string]watch.MemberRef
 	}
 	for _, m := range late {
 		involved[m.ID] = m.MemberRef
-		v.late = append(v.late, delay{m.ID, Span{r.waitedSince, r.at}})
-		v.quote(r.at, h.commitSource(), texts[m.ID])
+		verdict.late = append(verdict.late, delay{m.ID, Span{r.waitedSince, r.at}})
+		verdict.addEvidence(r.at, h.commitSource(), texts[m.ID])
 	}
 }
 
@@ -219,7 +219,7 @@ func isEager(assignor string) bool {
 
 // slowByCommits finds eager rebalances that no poll observed, in which one
 // member kept committing long after another had stopped.
-func slowByCommits(h *history, involved map[string]watch.MemberRef, v *finding, longest *time.Duration) int {
+func slowByCommits(h *history, involved map[string]watch.MemberRef, verdict *finding, longest *time.Duration) int {
 	found := 0
 	for _, r := range h.rebalances {
 		if r.before.Assignor == nil || !isEager(*r.before.Assignor) || r.source != SourceLog || !r.waitedSince.IsZero() || h.polledBefore(r) {
@@ -231,7 +231,7 @@ func slowByCommits(h *history, involved map[string]watch.MemberRef, v *finding, 
 		counted := 0
 		for _, m := range r.before.Members {
 			times := h.commitTimes(m, r)
-			if r.is(m.ID) == nil || len(times) < 4 {
+			if r.memberAfter(m.ID) == nil || len(times) < 4 {
 				continue
 			}
 			counted++
@@ -254,11 +254,11 @@ func slowByCommits(h *history, involved map[string]watch.MemberRef, v *finding, 
 			continue // the others may have been idle
 		}
 		found++
-		v.Prolongs++
+		verdict.Prolongs++
 		*longest = max(*longest, gap)
 		involved[slowest.ID] = slowest.MemberRef
-		v.late = append(v.late, delay{slowest.ID, Span{early, late}})
-		v.quote(late, SourceLog, fmt.Sprintf("before %s, %s continued to commit for %s after another member had stopped%s", generationOf(r), named(slowest.MemberRef), about.Duration(gap), describeBound(h, r.before)))
+		verdict.late = append(verdict.late, delay{slowest.ID, Span{early, late}})
+		verdict.addEvidence(late, SourceLog, fmt.Sprintf("before %s, %s continued to commit for %s after another member had stopped%s", generationOf(r), memberName(slowest.MemberRef), about.Duration(gap), describeBound(h, r.before)))
 	}
 	return found
 }

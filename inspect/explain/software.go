@@ -61,9 +61,9 @@ func (s MemberEvent) inElection() bool { return strings.HasPrefix(s.Protocol, el
 func adviceOnProtocols(h *history, fromElection bool) string {
 	switch {
 	case fromElection:
-		return doRenameElection
+		return adviceRenameElection
 	case h.software == candidates:
-		return doRenameConsumers
+		return adviceRenameConsumers
 	}
-	return h.advise(doAgree)
+	return h.advise(adviceAgree)
 }

@@ -14,81 +14,81 @@ import (
 // stalledFinding explains backlogs whose committed offset does not move. A stall alone says nothing
 // about a record or a handler, so only a member's log can blame either.
 func stalledFinding(h *history, backlogs []Observation) *finding {
-	v, worst := stallFinding(h, Stalled, backlogs)
+	verdict, worst := stallFinding(h, Stalled, backlogs)
 	waited := waitedIn(worst, len(backlogs))
-	v.Says = fmt.Sprintf("%s %s stalled: records have waited for %s.", many(len(backlogs), "partition"), plural(len(backlogs), "is", "are"), waited)
+	verdict.Says = fmt.Sprintf("%s %s stalled: records have waited for %s.", countNoun(len(backlogs), "partition"), plural(len(backlogs), "is", "are"), waited)
 	var reports []*Observation
 	var reported *Backlog // of the last report
 	for _, o := range backlogs {
 		if report := reportOn(h, o.Backlog); report != nil {
 			reports = append(reports, report)
 			reported = o.Backlog
-			v.quote(report.At, SourceMember, describeReport(h, report.Said))
+			verdict.addEvidence(report.At, SourceMember, describeReport(h, report.Said))
 		}
 	}
 	departures := ownersGone(h, worst, backlogs[0].At)
 	if w := blockingRebalance(h, worst); w != nil && departures < 2 {
-		v.Cause = StuckRebalance
-		v.Sure = Possible
-		v.Do = h.advise(doFindHoldUp)
+		verdict.Cause = StuckRebalance
+		verdict.Sure = Possible
+		verdict.Do = h.advise(adviceFindHoldUp)
 		if w.to.Sub(w.from) >= h.limits.Slow {
-			v.Sure = Likely
+			verdict.Sure = Likely
 		}
-		v.Says = fmt.Sprintf("A rebalance is in progress, and records have waited for %s.", waited)
-		v.quote(w.from, SourcePoll, fmt.Sprintf("the group has been rebalancing since then or earlier, and is now %s", h.polls[len(h.polls)-1].Look.State))
-		return v
+		verdict.Says = fmt.Sprintf("A rebalance is in progress, and records have waited for %s.", waited)
+		verdict.addEvidence(w.from, SourcePoll, fmt.Sprintf("the group has been rebalancing since then or earlier, and is now %s", h.polls[len(h.polls)-1].Look.State))
+		return verdict
 	}
 	together := stoppedTogether(h, backlogs)
 	if together != "" {
-		v.Says += " " + together
+		verdict.Says += " " + together
 	}
 	if departures >= 2 {
-		v.Says += fmt.Sprintf(" Its owner went away %s in that time, as in a crash loop.", times(departures))
+		verdict.Says += fmt.Sprintf(" Its owner went away %s in that time, as in a crash loop.", times(departures))
 	}
 	switch usual := usualCommitGap(h, worst); {
 	case len(reports) > 0:
-		v.Sure, v.Do = Likely, doFixReported
-		v.Says += " " + upperFirst(describeReport(h, reports[0].Said)) + "."
+		verdict.Sure, verdict.Do = Likely, adviceFixReported
+		verdict.Says += " " + upperFirst(describeReport(h, reports[0].Said)) + "."
 		if len(reports) > 1 || together != "" {
-			v.Do = doFindShared
+			verdict.Do = adviceFindShared
 		} else {
-			adviseOnRecord(h, v, reported, reports[0].Said)
+			adviseOnRecord(h, verdict, reported, reports[0].Said)
 		}
 	case departures >= 2:
-		v.Do = doFindCrashOnRecord
+		verdict.Do = adviceFindCrashOnRecord
 	case worst.Committed == nil:
-		v.Says += " It has never committed an offset there."
-		v.Do = doFindCommit
+		verdict.Says += " It has never committed an offset there."
+		verdict.Do = adviceFindCommit
 	case worst.Waited < usual*3/2:
-		v.Says += fmt.Sprintf(" However, it usually commits there only every %s.", about.Duration(usual))
-		v.Sure, v.Do = Possible, doFindStall
+		verdict.Says += fmt.Sprintf(" However, it usually commits there only every %s.", about.Duration(usual))
+		verdict.Sure, verdict.Do = Possible, adviceFindStall
 	case together != "":
-		v.Do = doFindShared
+		verdict.Do = adviceFindShared
 	case worst.Owner != nil && len(h.eventsBy[worst.Owner.ID]) > 0:
-		v.Do = doFindSilentStall
+		verdict.Do = adviceFindSilentStall
 	default:
-		v.Do = doFindStall
+		verdict.Do = adviceFindStall
 	}
-	if v.Sure == Possible {
-		v.Do = doConfirmStall + " " + v.Do
+	if verdict.Sure == Possible {
+		verdict.Do = adviceConfirmStall + " " + verdict.Do
 	}
-	return v
+	return verdict
 }
 
 // adviseOnRecord adds a dry run that skips the record on which e reports a failure. If another record
 // failed alike, neither is to blame, so it advises undoing an earlier skip instead.
-func adviseOnRecord(h *history, v *finding, b *Backlog, e *MemberEvent) {
+func adviseOnRecord(h *history, verdict *finding, b *Backlog, e *MemberEvent) {
 	if o := failedAlike(h, b, e); o != nil {
-		v.Says += fmt.Sprintf(" Offset %d failed with the same error, so the records are probably not at fault.", o.Said.Offset)
-		v.quote(o.At, SourceMember, describeReport(h, o.Said))
-		v.Do = doFixShared
+		verdict.Says += fmt.Sprintf(" Offset %d failed with the same error, so the records are probably not at fault.", o.Said.Offset)
+		verdict.addEvidence(o.At, SourceMember, describeReport(h, o.Said))
+		verdict.Do = adviceFixShared
 		if o.Said.Offset < *b.Committed {
-			v.Do += fmt.Sprintf(" If you skipped offset %d, preview restoring it from the file that the reset saved: groupctl %s (a dry run).",
+			verdict.Do += fmt.Sprintf(" If you skipped offset %d, preview restoring it from the file that the reset saved: groupctl %s (a dry run).",
 				o.Said.Offset, shell.OfGroup("reset", h.group, "--undo", "FILE", "--live"))
 		}
 	} else if e.namesFirstRecord(b) && (b.Waited >= h.limits.StallAfter || b.Undated) {
 		// The record may come after markers or aborted records, so a relative reset could miss it.
-		v.Do += fmt.Sprintf(" Only if the record itself is at fault, and you can afford to lose it, preview skipping it: groupctl %s (a dry run).",
+		verdict.Do += fmt.Sprintf(" Only if the record itself is at fault, and you can afford to lose it, preview skipping it: groupctl %s (a dry run).",
 			shell.OfGroup("reset", h.group, "--topic", fmt.Sprintf("%s:%d", e.Topic, e.Partition), "--to", fmt.Sprint(e.Offset+1), "--live"))
 	}
 }
@@ -135,17 +135,17 @@ func reportOn(h *history, b *Backlog) *Observation {
 		e := events[i].Said
 		isOwner := b.Owner == nil || b.Owner.ID == e.Member
 		switch {
-		case e.Kind == "recovered":
+		case e.Kind == eventRecovered:
 			if isOwner {
 				failure, state = nil, nil
 			}
-		case e.Kind == "handler-failed" && b.Owner != nil && isOwner && e.Attempt < minRepeats:
+		case e.Kind == eventHandlerFailed && b.Owner != nil && isOwner && e.Attempt < minRepeats:
 			// The next attempt may have succeeded, which logs nothing.
-		case e.Records > 0 && e.Kind != "stalled":
+		case e.Records > 0 && e.Kind != eventStalled:
 			if b.Committed == nil || e.Offset+int64(e.Records) > *b.Committed {
 				failure = &events[i]
 			}
-		case isOwner && e.Kind != "handler-failed":
+		case isOwner && e.Kind != eventHandlerFailed:
 			state = &events[i]
 		case isOwner && (b.Committed == nil || isRecent(h, events[i].At)): // a successful open logs nothing
 			failure = &events[i]
@@ -155,7 +155,7 @@ func reportOn(h *history, b *Backlog) *Observation {
 		return state
 	}
 	// A partition that is blocked by something else, such as a write, is not held up by its record.
-	if state != nil && state.Said.Reason != "handler-failing" && (state.Said.Kind == "blocked" || state.At.After(failure.At)) {
+	if state != nil && state.Said.Reason != "handler-failing" && (state.Said.Kind == eventBlocked || state.At.After(failure.At)) {
 		return state
 	}
 	return failure
@@ -174,34 +174,34 @@ func (e *MemberEvent) namesFirstRecord(b *Backlog) bool {
 	if first == nil {
 		first = b.Committed
 	}
-	blames := e.Kind == "partition-stopped" || e.Attempt > 0 // otherwise the output of another call may have failed
+	blames := e.Kind == eventPartitionStopped || e.Attempt > 0 // otherwise the output of another call may have failed
 	return blames && e.Records == 1 && e.Topic == b.Topic && e.Partition == b.Partition && b.Committed != nil && e.Offset == *first
 }
 
 // describeReport describes an event about a partition.
 func describeReport(h *history, e *MemberEvent) string {
 	name := fmt.Sprintf("%s-%d", e.Topic, e.Partition)
-	var what string
+	var description string
 	switch {
-	case e.Kind == "blocked":
-		what = fmt.Sprintf("%s is blocked (%s)", name, e.Reason)
-	case e.Kind == "stalled":
-		what = name + " is stalled"
+	case e.Kind == eventBlocked:
+		description = fmt.Sprintf("%s is blocked (%s)", name, e.Reason)
+	case e.Kind == eventStalled:
+		description = name + " is stalled"
 	case e.Records == 1:
-		what = fmt.Sprintf("it failed on the record at offset %d of %s", e.Offset, name)
+		description = fmt.Sprintf("it failed on the record at offset %d of %s", e.Offset, name)
 	case e.Records > 1:
-		what = fmt.Sprintf("it failed on a batch of %d records from offset %d of %s", e.Records, e.Offset, name)
+		description = fmt.Sprintf("it failed on a batch of %d records from offset %d of %s", e.Records, e.Offset, name)
 	default:
-		what = "it failed in " + name
+		description = "it failed in " + name
 	}
-	if e.Kind == "handler-failed" { // Attempt says little, because its count restarts
+	if e.Kind == eventHandlerFailed { // Attempt says little, because its count restarts
 		events := h.partitionEvents[partition{e.Topic, e.Partition}]
 		first := events[slices.IndexFunc(events, func(o Observation) bool { return o.Said.repeats(e) })]
 		if first.Said != e {
-			what += ", first at " + first.At.UTC().Format(time.TimeOnly+"Z")
+			description += ", first at " + first.At.UTC().Format(time.TimeOnly+"Z")
 		}
 	}
-	return fmt.Sprintf("%s logged that %s: %.300q", named(refOf(*e)), what, e.Error)
+	return fmt.Sprintf("%s logged that %s: %.300q", memberName(refOf(*e)), description, e.Error)
 }
 
 // togetherWithin is how far apart the last commits of partitions that stopped together may be.

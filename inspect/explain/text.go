@@ -10,8 +10,8 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// named formats a member's name for a message.
-func named(m watch.MemberRef) string {
+// memberName formats a member's name for a message.
+func memberName(m watch.MemberRef) string {
 	switch {
 	case m.Instance != nil:
 		return fmt.Sprintf("%q", *m.Instance)
@@ -29,7 +29,7 @@ func describeClient(m watch.MemberRef) string {
 		return fmt.Sprintf("%q", *m.Instance)
 	}
 	if m.Host == "" && m.ClientID == "" {
-		return named(m)
+		return memberName(m)
 	}
 	if m.Host == "" {
 		return fmt.Sprintf("the client %q", m.ClientID)
@@ -37,7 +37,7 @@ func describeClient(m watch.MemberRef) string {
 	return fmt.Sprintf("the client %q at %s", m.ClientID, strings.TrimPrefix(m.Host, "/"))
 }
 
-func namedAll(members []watch.MemberRef) string {
+func memberNames(members []watch.MemberRef) string {
 	const limit = 4
 	var names []string
 	for i, m := range members {
@@ -45,13 +45,13 @@ func namedAll(members []watch.MemberRef) string {
 			names = append(names, fmt.Sprintf("%d more", len(members)-limit))
 			break
 		}
-		names = append(names, named(m))
+		names = append(names, memberName(m))
 	}
-	return listed(names)
+	return joinWithAnd(names)
 }
 
-// listed joins words with commas and "and".
-func listed(words []string) string {
+// joinWithAnd joins words with commas and "and".
+func joinWithAnd(words []string) string {
 	if len(words) < 2 {
 		return strings.Join(words, "")
 	}
@@ -68,11 +68,11 @@ func times(n int) string {
 	return fmt.Sprintf("%d times", n)
 }
 
-func many(n int, what string) string {
+func countNoun(n int, noun string) string {
 	if n == 1 {
-		return "1 " + what
+		return "1 " + noun
 	}
-	return fmt.Sprintf("%d %ss", n, what)
+	return fmt.Sprintf("%d %ss", n, noun)
 }
 
 // frequency describes how often something happened, such as "every 45s, 4
@@ -114,8 +114,8 @@ func generationOf(r *rebalance) string {
 	return fmt.Sprintf("epoch %d", *r.after.Generation)
 }
 
-// few lists the first names and counts the others.
-func few(names []string, between string) string {
+// abbreviateList lists the first names and counts the others.
+func abbreviateList(names []string, between string) string {
 	const limit = 3
 	if len(names) > limit {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:limit], between), len(names)-limit)
@@ -123,8 +123,8 @@ func few(names []string, between string) string {
 	return strings.Join(names, between)
 }
 
-// within describes the time between the earliest and the latest of at.
-func within(at []time.Time) string {
+// describeSpan describes the time between the earliest and the latest of at.
+func describeSpan(at []time.Time) string {
 	return fmt.Sprintf("within %s", about.Duration(slices.MaxFunc(at, time.Time.Compare).Sub(slices.MinFunc(at, time.Time.Compare))))
 }
 

@@ -46,15 +46,15 @@ func rareCases() [][]Observation {
 	a, b, c := member("a-1", 0, 1), member("b-1", 2, 3), member("c-1", 4, 5)
 	quiet := polled(0, "Stable", static(a), b)
 	rejected := func(s MemberEvent) []Observation {
-		return []Observation{quiet, polled(9, "Stable", static(a), b), said(3, s)}
+		return []Observation{quiet, polled(9, "Stable", static(a), b), loggedEvent(3, s)}
 	}
 	planned := func(causes ...MemberEventCause) []Observation {
 		return slices.Concat(loggedRebalances(0, 1, 1, 1, "a-1", "b-1"), []Observation{
-			joining(20, "a-1"), joining(20.1, "b-1"), said(20.2, MemberEvent{Member: "a-1", Kind: "elected", Protocol: "range", Generation: 2}),
-			said(20.3, MemberEvent{Member: "a-1", Kind: "planned", Protocol: "range", Generation: 2, Causes: causes}), assigned(20.4, "a-1", 2), assigned(20.4, "b-1", 2),
+			joining(20, "a-1"), joining(20.1, "b-1"), loggedEvent(20.2, MemberEvent{Member: "a-1", Kind: "elected", Protocol: "range", Generation: 2}),
+			loggedEvent(20.3, MemberEvent{Member: "a-1", Kind: "planned", Protocol: "range", Generation: 2, Causes: causes}), assigned(20.4, "a-1", 2), assigned(20.4, "b-1", 2),
 		})
 	}
-	modernSession := func(m watch.Member) watch.Member { m = ofKIP848(m); m.SessionTimeout = 0; return m }
+	kip848Session := func(m watch.Member) watch.Member { m = ofKIP848(m); m.SessionTimeout = 0; return m }
 	flips := []Observation{}
 	for i := range 4 {
 		o := polled(float64(10*i), "Stable", a, b)
@@ -71,20 +71,20 @@ func rareCases() [][]Observation {
 		rejected(MemberEvent{Kind: "lost", Protocol: name, Error: "INCONSISTENT_GROUP_PROTOCOL"}),
 		rejected(MemberEvent{Member: "a-1", Kind: "isolated", Subject: "b-1", Error: "its subscription does not decode"}),
 		rejected(MemberEvent{Member: "a-1", ClientID: "a", Kind: "leaderless"}),
-		{election, said(3, MemberEvent{ClientID: "app", Kind: "lost", Error: "INCONSISTENT_GROUP_PROTOCOL"})},
-		{said(1, MemberEvent{Member: "k-1", Kind: "leaderless"})},
+		{election, loggedEvent(3, MemberEvent{ClientID: "app", Kind: "lost", Error: "INCONSISTENT_GROUP_PROTOCOL"})},
+		{loggedEvent(1, MemberEvent{Member: "k-1", Kind: "leaderless"})},
 		planned(MemberEventCause{Kind: "subscription", Member: "b-1"}), planned(MemberEventCause{Kind: "topic", Topic: "orders", Detail: "8 partitions, and had 4"}),
 		planned(MemberEventCause{Kind: "forced", Detail: "the load is uneven"}), planned(MemberEventCause{Kind: "unheard", Detail: "of"}),
-		{said(1, MemberEvent{Member: "a-1", Kind: "elected", Generation: 3, Protocol: "range"}), said(8, MemberEvent{Member: "a-1", Kind: "planned", Generation: 3, Protocol: "range"}), polled(9, "Stable", a)},
+		{loggedEvent(1, MemberEvent{Member: "a-1", Kind: "elected", Generation: 3, Protocol: "range"}), loggedEvent(8, MemberEvent{Member: "a-1", Kind: "planned", Generation: 3, Protocol: "range"}), polled(9, "Stable", a)},
 		{polled(0, "Stable", a), {At: at(1), Source: SourcePoll, Topic: &TopicSize{"orders", 4}}, {At: at(5), Source: SourcePoll, Topic: &TopicSize{"orders", 8}}, polled(9, "Stable", a)},
 		{polled(0, "CompletingRebalance", a, b), polled(25, "CompletingRebalance", a, b, c)},
 		{polled(0, "Stable", a)}, {polled(0, "PreparingRebalance", a), polled(4, "PreparingRebalance", a, b), polled(6, "PreparingRebalance", a, b, c)},
 		{logged(0, 1, a, b), logged(10, 2, a, b, c), polled(11, "PreparingRebalance", a, b, c)}, flips,
-		{modern(0, "Stable", 3, atEpoch(a, 3, 0, 1, 2, 3)), modern(1, "Reconciling", 4, atEpoch(a, 3, 0, 1, 2, 3), atEpoch(b, 4)), modern(4, "Reconciling", 4, atEpoch(a, 3, 0, 1), atEpoch(b, 4)), modern(12, "Reconciling", 4, atEpoch(a, 3, 0, 1), atEpoch(b, 4))},
-		{logged(0, 1, static(modernSession(a)), modernSession(b)), logged(50, 2, modernSession(b)), polled(55, "Stable", b)},
+		{polledKIP848(0, "Stable", 3, atEpoch(a, 3, 0, 1, 2, 3)), polledKIP848(1, "Reconciling", 4, atEpoch(a, 3, 0, 1, 2, 3), atEpoch(b, 4)), polledKIP848(4, "Reconciling", 4, atEpoch(a, 3, 0, 1), atEpoch(b, 4)), polledKIP848(12, "Reconciling", 4, atEpoch(a, 3, 0, 1), atEpoch(b, 4))},
+		{logged(0, 1, static(kip848Session(a)), kip848Session(b)), logged(50, 2, kip848Session(b)), polled(55, "Stable", b)},
 		{
 			hurried(polled(0, "Stable", a, b)), hurried(polled(1, "PreparingRebalance", a, b, c)), hurried(polled(10.5, "PreparingRebalance", a, b, c)),
-			hurried(polled(11, "Stable", a, c)), said(12, MemberEvent{Member: "b-1", Kind: "fenced", Error: "did not acknowledge in time"}),
+			hurried(polled(11, "Stable", a, c)), loggedEvent(12, MemberEvent{Member: "b-1", Kind: "fenced", Error: "did not acknowledge in time"}),
 		},
 		slices.Concat(
 			[]Observation{polled(0, "Stable", a, b, c), polled(40, "PreparingRebalance", a, b, c, member("d-1")), polled(50, "PreparingRebalance", a, b, c, member("d-1")), polled(51, "Stable", a, b, c, member("d-1"))},

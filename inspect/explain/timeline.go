@@ -147,11 +147,11 @@ func (b timelineBuilder) timeline(all []*finding, period Period) *Timeline {
 		if r.at.Before(t.From) || r.at.After(t.To) {
 			continue
 		}
-		one := Rebalance{Span: t.clip(r.waitedOr(r.at), r.at), Generation: r.after.Generation, IsEpoch: r.after.Type != "classic", Members: len(r.after.Members), Unseen: r.unseen}
-		if i := slices.Index(all, r.by); r.by != nil && i >= 0 && r.by.Cause != Fine && r.by.Cause != Empty {
-			one.Verdict = &i
+		entry := Rebalance{Span: t.clip(r.waitedOr(r.at), r.at), Generation: r.after.Generation, IsEpoch: r.after.Type != "classic", Members: len(r.after.Members), Unseen: r.unseen}
+		if i := slices.Index(all, r.claimedBy); r.claimedBy != nil && i >= 0 && r.claimedBy.Cause != Fine && r.claimedBy.Cause != Empty {
+			entry.Verdict = &i
 		}
-		t.Rebalances = append(t.Rebalances, one)
+		t.Rebalances = append(t.Rebalances, entry)
 	}
 	states := b.states()
 	memberships := b.memberships(states, t.To)

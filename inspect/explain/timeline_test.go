@@ -106,7 +106,7 @@ b, verdicts []
 		"a client is rejected repeatedly": {
 			[]Observation{
 				polled(0, "Stable", a), polled(60, "Stable", a),
-				said(5, MemberEvent{ClientID: "new", Kind: "lost", Error: "INCONSISTENT_GROUP_PROTOCOL"}), said(9, MemberEvent{ClientID: "new", Kind: "lost", Error: "INCONSISTENT_GROUP_PROTOCOL"}),
+				loggedEvent(5, MemberEvent{ClientID: "new", Kind: "lost", Error: "INCONSISTENT_GROUP_PROTOCOL"}), loggedEvent(9, MemberEvent{ClientID: "new", Kind: "lost", Error: "INCONSISTENT_GROUP_PROTOCOL"}),
 			}, Period{},
 			`a, verdicts []
   03:04:05-03:05:05 partitions: 2

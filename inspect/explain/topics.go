@@ -11,40 +11,40 @@ import (
 
 // detectSubscriptionChanges finds members that changed their subscription while they were in the group.
 func detectSubscriptionChanges(h *history) []*finding {
-	v := find(SubscriptionChanged, Certain, h.advise(doSubscribeAlike))
+	verdict := newFinding(SubscriptionChanged, Certain, h.advise(adviceSubscribeAlike))
 	involved := map[string]watch.MemberRef{}
 	for _, r := range h.rebalances {
-		were := byID(r.before)
+		membersBefore := byID(r.before)
 		seen := map[string]bool{}
 		for _, m := range r.after.Members {
-			was, stayed := were[m.ID]
-			if !stayed || was.Topics == nil || m.Topics == nil || slices.Equal(was.Topics, m.Topics) {
+			previous, stayed := membersBefore[m.ID]
+			if !stayed || previous.Topics == nil || m.Topics == nil || slices.Equal(previous.Topics, m.Topics) {
 				continue
 			}
-			v.claim(r)
+			verdict.claim(r)
 			involved[m.ID] = m.MemberRef
 			seen[m.ID] = true
-			v.quote(r.at, r.source, fmt.Sprintf("%s: %s now subscribes to %s instead of %s", generationOf(r), named(m.MemberRef), topics(m.Topics), topics(was.Topics)))
+			verdict.addEvidence(r.at, r.source, fmt.Sprintf("%s: %s now subscribes to %s instead of %s", generationOf(r), memberName(m.MemberRef), describeTopics(m.Topics), describeTopics(previous.Topics)))
 		}
 		for _, c := range r.causesOf("subscription") {
 			if seen[c.Member] {
 				continue
 			}
-			v.claim(r)
+			verdict.claim(r)
 			ref := refIn(r.after, c.Member)
 			involved[c.Member] = ref
-			v.quote(r.at, SourceMember, fmt.Sprintf("%s: the leader reports that %s changed its subscription", generationOf(r), named(ref)))
+			verdict.addEvidence(r.at, SourceMember, fmt.Sprintf("%s: the leader reports that %s changed its subscription", generationOf(r), memberName(ref)))
 		}
 	}
 	if len(involved) == 0 {
 		return nil
 	}
-	v.Members = sortedRefs(involved)
-	v.Says = fmt.Sprintf("%s changed %s.", namedAll(v.Members), plural(len(involved), "its subscription", "their subscriptions"))
-	return []*finding{v}
+	verdict.Members = sortedRefs(involved)
+	verdict.Says = fmt.Sprintf("%s changed %s.", memberNames(verdict.Members), plural(len(involved), "its subscription", "their subscriptions"))
+	return []*finding{verdict}
 }
 
-func topics(names []string) string {
+func describeTopics(names []string) string {
 	const limit = 3
 	if len(names) > limit {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:limit], ", "), len(names)-limit)
@@ -57,20 +57,20 @@ func topics(names []string) string {
 
 // detectPartitionChanges finds topics whose partition count changed.
 func detectPartitionChanges(h *history) []*finding {
-	v := find(PartitionsChanged, Certain, doExpectPartitions)
+	verdict := newFinding(PartitionsChanged, Certain, adviceExpectPartitions)
 	for topic, sizes := range h.sizes {
 		for i := 1; i < len(sizes); i++ {
-			was, is := sizes[i-1].Topic.Partitions, sizes[i].Topic.Partitions
-			if was == is {
+			previous, current := sizes[i-1].Topic.Partitions, sizes[i].Topic.Partitions
+			if previous == current {
 				continue
 			}
-			v.quote(sizes[i].At, sizes[i].Source, fmt.Sprintf("%s has %s; it had %d before", topic, many(is, "partition"), was))
+			verdict.addEvidence(sizes[i].At, sizes[i].Source, fmt.Sprintf("%s has %s; it had %d before", topic, countNoun(current, "partition"), previous))
 			for _, r := range h.rebalances {
 				// Clients refresh metadata every few minutes, so the rebalance may come
 				// late.
-				if r.at.After(sizes[i-1].At) && r.by == nil && r.isQuiet() {
-					v.claim(r)
-					v.quote(r.at, r.source, generationOf(r)+" followed that change")
+				if r.at.After(sizes[i-1].At) && r.claimedBy == nil && r.isQuiet() {
+					verdict.claim(r)
+					verdict.addEvidence(r.at, r.source, generationOf(r)+" followed that change")
 					break
 				}
 			}
@@ -81,8 +81,8 @@ func detectPartitionChanges(h *history) []*finding {
 			if len(h.sizes[c.Topic]) > 1 {
 				continue // already covered by the topic's own observations
 			}
-			v.claim(r)
-			v.quote(r.at, SourceMember, fmt.Sprintf("%s: the leader reports that %s has %s", generationOf(r), c.Topic, c.Detail))
+			verdict.claim(r)
+			verdict.addEvidence(r.at, SourceMember, fmt.Sprintf("%s: the leader reports that %s has %s", generationOf(r), c.Topic, c.Detail))
 		}
 	}
 	whole := map[string]int32{} // highest partition count inferred from assignments, by topic
@@ -94,8 +94,8 @@ func detectPartitionChanges(h *history) []*finding {
 			whole[topic] = max(whole[topic], size)
 		}
 		for topic, size := range wholeTopics(r.after) {
-			was, known := whole[topic]
-			if !known || size <= was {
+			previous, known := whole[topic]
+			if !known || size <= previous {
 				continue
 			}
 			whole[topic] = size
@@ -104,23 +104,23 @@ func detectPartitionChanges(h *history) []*finding {
 			if isPolled || !r.isQuiet() || mayBeWithheld {
 				continue // already covered, or inconclusive
 			}
-			v.Sure = Likely
+			verdict.Sure = Likely
 			if i == 0 && mayFollowUnseen(h, r) {
-				v.Sure = Possible
+				verdict.Sure = Possible
 			}
-			v.claim(r)
-			v.quote(r.at, r.source, fmt.Sprintf("%s: %s of %s are assigned; there were %d before", generationOf(r), many(int(size), "partition"), topic, was))
+			verdict.claim(r)
+			verdict.addEvidence(r.at, r.source, fmt.Sprintf("%s: %s of %s are assigned; there were %d before", generationOf(r), countNoun(int(size), "partition"), topic, previous))
 		}
 	}
-	if len(v.Evidence) == 0 {
+	if len(verdict.Evidence) == 0 {
 		return nil
 	}
-	v.Says = "The partition count of a subscribed topic changed."
-	if v.Explains == 0 {
-		v.Sure = Possible
-		v.Says = "The partition count of a subscribed topic changed, but no rebalance followed in the observed period."
+	verdict.Says = "The partition count of a subscribed topic changed."
+	if verdict.Explains == 0 {
+		verdict.Sure = Possible
+		verdict.Says = "The partition count of a subscribed topic changed, but no rebalance followed in the observed period."
 	}
-	return []*finding{v}
+	return []*finding{verdict}
 }
 
 // mayFollowUnseen reports whether the first observed rebalance may be the
@@ -134,7 +134,7 @@ func mayFollowUnseen(h *history, r *rebalance) bool {
 }
 
 // wholeTopics returns the partition count of each topic whose assigned
-// detectPartitionChanges are contiguous from 0.
+// partitions are contiguous from 0.
 func wholeTopics(g watch.Group) map[string]int32 {
 	seen := map[string]map[int32]bool{}
 	for _, m := range g.Members {

@@ -12,49 +12,49 @@ import (
 // is true, and otherwise former ones. It returns nil if there are none.
 func detectUndecoded(h *history, present bool) *finding {
 	bad := map[string]watch.MemberRef{}
-	v := find(UnreadableMetadata, Certain, h.advise(doRepair))
-	there := h.present()
+	verdict := newFinding(UnreadableMetadata, Certain, h.advise(adviceRepair))
+	currentIDs := h.present()
 	wanted := func(id string) bool {
 		_, known := bad[id]
-		return !known && (there == nil || there[id]) == present
+		return !known && (currentIDs == nil || currentIDs[id]) == present
 	}
-	see := func(at time.Time, source Source, g []watch.Member) {
+	observe := func(at time.Time, source Source, g []watch.Member) {
 		for _, m := range g {
 			if m.Unreadable != "" && wanted(m.ID) {
 				bad[m.ID] = m.MemberRef
-				v.quote(at, source, fmt.Sprintf("%s (%s): %s", named(m.MemberRef), describeClient(m.MemberRef), m.Unreadable))
+				verdict.addEvidence(at, source, fmt.Sprintf("%s (%s): %s", memberName(m.MemberRef), describeClient(m.MemberRef), m.Unreadable))
 			}
 		}
 	}
 	for _, o := range h.all {
 		switch {
 		case o.Look != nil:
-			see(o.At, o.Source, o.Look.Members)
+			observe(o.At, o.Source, o.Look.Members)
 		case o.Record != nil:
-			see(o.At, o.Source, o.Record.Members)
-		case o.Said != nil && o.Said.Kind == "isolated" && o.Said.Subject != "" && wanted(o.Said.Subject):
+			observe(o.At, o.Source, o.Record.Members)
+		case o.Said != nil && o.Said.Kind == eventIsolated && o.Said.Subject != "" && wanted(o.Said.Subject):
 			bad[o.Said.Subject] = watch.MemberRef{ID: o.Said.Subject}
-			v.quote(o.At, o.Source, fmt.Sprintf("the leader %q isolated %q: %s", o.Said.Member, o.Said.Subject, o.Said.Error))
+			verdict.addEvidence(o.At, o.Source, fmt.Sprintf("the leader %q isolated %q: %s", o.Said.Member, o.Said.Subject, o.Said.Error))
 		}
 	}
 	if len(bad) == 0 {
 		return nil
 	}
-	v.Members = sortedRefs(bad)
-	v.Says = fmt.Sprintf("The metadata of %s cannot be decoded.", namedAll(v.Members))
+	verdict.Members = sortedRefs(bad)
+	verdict.Says = fmt.Sprintf("The metadata of %s cannot be decoded.", memberNames(verdict.Members))
 	if !present {
-		v.Sure = Possible
-		v.Says = fmt.Sprintf("The metadata of %s could not be decoded; %s gone.", namedAll(v.Members), plural(len(bad), "it is", "they are"))
-		v.Do = h.advise(doCheckBeforeReturn)
+		verdict.Sure = Possible
+		verdict.Says = fmt.Sprintf("The metadata of %s could not be decoded; %s gone.", memberNames(verdict.Members), plural(len(bad), "it is", "they are"))
+		verdict.Do = h.advise(adviceCheckBeforeReturn)
 		isBad := func(m watch.Member) bool { _, is := bad[m.ID]; return is }
 		for _, r := range h.rebalances {
-			if r.by == nil && (slices.ContainsFunc(r.joined, isBad) || slices.ContainsFunc(r.left, isBad)) {
-				v.claim(r)
-				v.quote(r.at, r.source, generationOf(r)+": "+changes(r))
+			if r.claimedBy == nil && (slices.ContainsFunc(r.joined, isBad) || slices.ContainsFunc(r.left, isBad)) {
+				verdict.claim(r)
+				verdict.addEvidence(r.at, r.source, generationOf(r)+": "+describeChanges(r))
 			}
 		}
 	}
-	return v
+	return verdict
 }
 
 // present returns the member IDs in the last observation of the group, or nil
@@ -70,11 +70,11 @@ func (obs *observations) present() map[string]bool {
 		case !o.Absent:
 			continue
 		}
-		there := map[string]bool{}
+		present := map[string]bool{}
 		for _, m := range members {
-			there[m.ID] = true
+			present[m.ID] = true
 		}
-		return there
+		return present
 	}
 	return nil
 }

@@ -21,9 +21,9 @@ func (b timelineBuilder) unowned(t *Timeline, states []state, memberships []*mem
 	}
 	var dying []*membership // members that held partitions after their last sign of life
 	for _, l := range memberships {
-		if l.lastHeard.Before(l.To) {
+		if l.lastAlive.Before(l.To) {
 			dying = append(dying, l)
-			cuts = append(cuts, l.lastHeard)
+			cuts = append(cuts, l.lastAlive)
 		}
 	}
 	slices.SortFunc(cuts, time.Time.Compare)
@@ -39,7 +39,7 @@ func (b timelineBuilder) unowned(t *Timeline, states []state, memberships []*mem
 		}
 		u := Unowned{t.clip(from, to), counts[now].unowned, counts[now].all}
 		for _, l := range dying {
-			if !from.Before(l.lastHeard) && from.Before(l.To) {
+			if !from.Before(l.lastAlive) && from.Before(l.To) {
 				u.Partitions += hadAt(l, from)
 			}
 		}

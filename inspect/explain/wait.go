@@ -40,13 +40,13 @@ func (obs *observations) findWaits() {
 	var open *wait
 	var settled, last *watch.Group
 	var generation time.Time // time of a record that ended a wait, until the next poll
-	end := func(by *watch.Group) {
+	end := func(stable *watch.Group) {
 		if open != nil {
-			open.over, open.after = true, by
+			open.over, open.after = true, stable
 			obs.waits = append(obs.waits, *open)
 			open = nil
 		}
-		settled = by
+		settled = stable
 	}
 	for _, o := range obs.all {
 		if o.Record != nil && !o.Record.Tombstone {
@@ -173,9 +173,9 @@ func (obs *observations) awaited(d *departure) time.Duration {
 	if w == nil {
 		return 0
 	}
-	seen, there := w.lastSeen[d.member.ID]
+	seen, present := w.lastSeen[d.member.ID]
 	switch {
-	case !there, w.before != nil && len(w.before.Members) == 0:
+	case !present, w.before != nil && len(w.before.Members) == 0:
 		return 0
 	case seen.Equal(w.lastPreparing):
 		return r.waited

@@ -19,8 +19,8 @@ func (r *rebalance) beginsWarmUp() bool {
 		if len(m.WarmUps) == 0 {
 			return false
 		}
-		was := r.was(m.ID)
-		return was == nil || countWarming(m) > countWarming(*was)
+		previous := r.memberBefore(m.ID)
+		return previous == nil || countWarming(m) > countWarming(*previous)
 	})
 }
 
@@ -34,7 +34,7 @@ func (r *rebalance) continuesWarmUp() bool {
 		return a.Ready == b.Ready && reflect.DeepEqual(a.Partitions, b.Partitions)
 	}
 	return len(r.causesOf("warmed-up")) > 0 || slices.ContainsFunc(r.before.Members, func(m watch.Member) bool {
-		return len(m.WarmUps) > 0 && r.is(m.ID) != nil && !slices.EqualFunc(m.WarmUps, r.is(m.ID).WarmUps, same)
+		return len(m.WarmUps) > 0 && r.memberAfter(m.ID) != nil && !slices.EqualFunc(m.WarmUps, r.memberAfter(m.ID).WarmUps, same)
 	})
 }
 
@@ -74,7 +74,7 @@ func detectStuckWarmUps(h *history) []*finding {
 		return nil
 	}
 	poll := h.polls[len(h.polls)-1]
-	v := find(StuckWarmUp, Possible, doFixWarmUp)
+	verdict := newFinding(StuckWarmUp, Possible, adviceFixWarmUp)
 	var names []string
 	for _, m := range poll.Look.Members {
 		stuck := len(names)
@@ -82,42 +82,42 @@ func detectStuckWarmUps(h *history) []*finding {
 			if w.Ready || len(w.Partitions) == 0 || len(w.Partitions[0].Partitions) == 0 {
 				continue
 			}
-			before := len(v.Evidence)
-			quoteWarmUp(h, v, m, w)
-			if len(v.Evidence) > before {
+			before := len(verdict.Evidence)
+			quoteWarmUp(h, verdict, m, w)
+			if len(verdict.Evidence) > before {
 				names = append(names, without(w.Partitions, nil)...)
 			}
 		}
 		if len(names) > stuck {
-			v.Members = append(v.Members, m.MemberRef)
+			verdict.Members = append(verdict.Members, m.MemberRef)
 		}
 	}
 	if len(names) == 0 {
 		return nil
 	}
-	v.Says = fmt.Sprintf("%s cannot finish the warm-up of %s.", namedAll(v.Members), few(names, ", "))
-	return []*finding{v}
+	verdict.Says = fmt.Sprintf("%s cannot finish the warm-up of %s.", memberNames(verdict.Members), abbreviateList(names, ", "))
+	return []*finding{verdict}
 }
 
 // quoteWarmUp adds the evidence that a warm-up is stuck, if there is any.
-func quoteWarmUp(h *history, v *finding, m watch.Member, w watch.WarmUp) {
+func quoteWarmUp(h *history, verdict *finding, m watch.Member, w watch.WarmUp) {
 	now := h.polls[len(h.polls)-1].At
 	if w.Failing {
-		v.Sure = Likely
-		v.quote(now, SourcePoll, named(m.MemberRef)+" reported a failing warm-up when it last joined")
+		verdict.Sure = Likely
+		verdict.addEvidence(now, SourcePoll, memberName(m.MemberRef)+" reported a failing warm-up when it last joined")
 	}
 	first := partition{w.Partitions[0].Topic, w.Partitions[0].Partitions[0]}
 	if since := warmingSince(h, m.ID, first); w.Timeout > 0 && now.Sub(since.At) > w.Timeout.Duration()+warmUpGrace {
-		v.Sure = Likely
-		v.quote(since.At, since.Source, fmt.Sprintf("%s has been warming up since then, for %s; its WarmUp is %s", named(m.MemberRef), about.Duration(now.Sub(since.At)), about.Duration(w.Timeout.Duration())))
+		verdict.Sure = Likely
+		verdict.addEvidence(since.At, since.Source, fmt.Sprintf("%s has been warming up since then, for %s; its WarmUp is %s", memberName(m.MemberRef), about.Duration(now.Sub(since.At)), about.Duration(w.Timeout.Duration())))
 	}
 	for _, tp := range w.Partitions {
 		for _, n := range tp.Partitions {
 			for _, o := range h.partitionEvents[partition{tp.Topic, n}] {
-				if e := o.Said; e.Member == m.ID && e.Kind == "handler-failed" && e.Records == 0 && e.Attempt >= minRepeats {
-					v.quote(o.At, SourceMember, describeReport(h, e))
+				if e := o.Said; e.Member == m.ID && e.Kind == eventHandlerFailed && e.Records == 0 && e.Attempt >= minRepeats {
+					verdict.addEvidence(o.At, SourceMember, describeReport(h, e))
 					if isRecent(h, o.At) {
-						v.Sure = Likely
+						verdict.Sure = Likely
 					}
 				}
 			}

@@ -50,7 +50,7 @@ func unquotedWarnings(h *history, findings []*finding) []*finding {
 			}
 		}
 	}
-	f := find(LoggedWarnings, Possible, adviceReadWarnings)
+	f := newFinding(LoggedWarnings, Possible, adviceReadWarnings)
 	members := map[string]watch.MemberRef{}
 	seenKinds := map[string]bool{}
 	var kinds []string
@@ -65,13 +65,13 @@ func unquotedWarnings(h *history, findings []*finding) []*finding {
 		member := refOf(*o.Said)
 		members[cmp.Or(member.ID, member.ClientID)] = member
 		kinds = append(kinds, fmt.Sprintf("%.100q", o.Said.Kind))
-		f.quote(o.At, o.Source, describeWarning(o.Said))
+		f.addEvidence(o.At, o.Source, describeWarning(o.Said))
 	}
 	if len(kinds) == 0 {
 		return nil
 	}
 	f.Members = sortedRefs(members)
-	f.Says = fmt.Sprintf("The members' logs have warnings: %s.", few(kinds, ", "))
+	f.Says = fmt.Sprintf("The members' logs have warnings: %s.", abbreviateList(kinds, ", "))
 	return []*finding{f}
 }
 
@@ -84,11 +84,11 @@ func (h *history) isCurrentWarning(o Observation) bool {
 		return true
 	}
 	// A fallback assignment is logged once, and lasts until the next rebalance.
-	return o.Said.Kind == "fallback" && !slices.ContainsFunc(h.rebalances, func(r *rebalance) bool { return r.at.Sub(o.At) > followWithin })
+	return o.Said.Kind == eventFallback && !slices.ContainsFunc(h.rebalances, func(r *rebalance) bool { return r.at.Sub(o.At) > followWithin })
 }
 
 func describeWarning(e *MemberEvent) string {
-	text := fmt.Sprintf("%s logged %.100q", named(refOf(*e)), e.Kind)
+	text := fmt.Sprintf("%s logged %.100q", memberName(refOf(*e)), e.Kind)
 	if e.Topic != "" {
 		text += fmt.Sprintf(" for the topic %.300q", e.Topic)
 	}

@@ -67,26 +67,26 @@ func NewDiffer(config Config) *Differ {
 }
 
 // Controller processes a poll of the controller, and returns the resulting events.
-func (d *Differ) Controller(look ControllerLook) []Event {
+func (d *Differ) Controller(poll ControllerLook) []Event {
 	before, after := d.controller, d.controllerAt
-	if before != nil && look.Epoch < before.Epoch {
+	if before != nil && poll.Epoch < before.Epoch {
 		return nil // a stale response
 	}
-	if before != nil && look.Epoch == before.Epoch && look.Node == nil {
+	if before != nil && poll.Epoch == before.Epoch && poll.Node == nil {
 		// This epoch already had a leader. Either the response is stale, or a new
 		// epoch will follow.
 		return nil
 	}
-	now := look.Controller
-	d.controller, d.controllerAt = &now, look.At
+	now := poll.Controller
+	d.controller, d.controllerAt = &now, poll.At
 	switch {
 	case before == nil:
-		return []Event{{Kind: KindSnapshot, At: look.At, Snapshot: &Snapshot{Controller: &now}}}
+		return []Event{{Kind: KindSnapshot, At: poll.At, Snapshot: &Snapshot{Controller: &now}}}
 	case before.Epoch == now.Epoch && equal(before.Node, now.Node):
 		return nil
 	}
 	return []Event{{
-		Kind: KindController, At: look.At, After: after,
+		Kind: KindController, At: poll.At, After: after,
 		Controller: &ControllerChange{
 			From: before.Node, To: now.Node, FromEpoch: &before.Epoch, ToEpoch: &now.Epoch,
 			Unseen: max(0, now.Epoch-before.Epoch-1),

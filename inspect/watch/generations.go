@@ -61,15 +61,15 @@ func changeOf(before, now Group, source Source) *GenerationChange {
 		unseen := max(0, *change.To-*change.From-1)
 		change.Unseen = &unseen
 	}
-	were, are := membersByID(before), membersByID(now)
-	for _, id := range slices.Sorted(maps.Keys(are)) {
-		if _, was := were[id]; !was {
-			change.Joined = append(change.Joined, are[id].MemberRef)
+	membersBefore, membersAfter := membersByID(before), membersByID(now)
+	for _, id := range slices.Sorted(maps.Keys(membersAfter)) {
+		if _, was := membersBefore[id]; !was {
+			change.Joined = append(change.Joined, membersAfter[id].MemberRef)
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(were)) {
-		if _, is := are[id]; !is {
-			change.Left = append(change.Left, were[id].MemberRef)
+	for _, id := range slices.Sorted(maps.Keys(membersBefore)) {
+		if _, is := membersAfter[id]; !is {
+			change.Left = append(change.Left, membersBefore[id].MemberRef)
 		}
 	}
 	change.Moved, change.Revoked = moved(before, now)
@@ -86,10 +86,10 @@ func (c *GenerationChange) keepsAssignment() bool {
 // rebalance of a move, so the state carries the mark through the warm-up and
 // the revocation.
 func (s *groupState) attributeToLoad(change *GenerationChange, before, now Group) {
-	were := membersByID(before)
+	membersBefore := membersByID(before)
 	triggered := slices.ContainsFunc(now.Members, func(m Member) bool {
-		was := were[m.ID] // without topics, its metadata and so its count are unknown
-		return was.Topics != nil && m.LoadRebalances > was.LoadRebalances
+		previous := membersBefore[m.ID] // without topics, its metadata and so its count are unknown
+		return previous.Topics != nil && m.LoadRebalances > previous.LoadRebalances
 	})
 	warming := slices.ContainsFunc(now.Members, func(m Member) bool { return len(m.WarmUps) > 0 })
 	change.AutoBalance = (triggered || s.movingLoad) && len(change.Joined)+len(change.Left) == 0
@@ -107,19 +107,19 @@ func membersByID(g Group) map[string]Member {
 // moved counts the partitions that have a new owner, and those that were left
 // without one. It returns nil and 0 if an assignment is unknown.
 func moved(before, now Group) (assigned *int, revoked int) {
-	were, known := owners(before)
-	are, knownNow := owners(now)
+	ownersBefore, known := owners(before)
+	ownersAfter, knownNow := owners(now)
 	if !known || !knownNow {
 		return nil, 0
 	}
 	count := 0
-	for key, owner := range are {
-		if were[key] != owner {
+	for key, owner := range ownersAfter {
+		if ownersBefore[key] != owner {
 			count++
 		}
 	}
-	for key := range were {
-		if _, owned := are[key]; !owned {
+	for key := range ownersBefore {
+		if _, owned := ownersAfter[key]; !owned {
 			revoked++
 		}
 	}
@@ -155,9 +155,9 @@ func joinedWith(g Group) *int32 {
 
 // anyRejoined reports whether an existing member has rejoined.
 func anyRejoined(before, now Group) bool {
-	were := membersByID(before)
+	membersBefore := membersByID(before)
 	for _, m := range now.Members {
-		if was, stayed := were[m.ID]; stayed && was.JoinedWith != nil && m.JoinedWith != nil && *was.JoinedWith != *m.JoinedWith {
+		if previous, stayed := membersBefore[m.ID]; stayed && previous.JoinedWith != nil && m.JoinedWith != nil && *previous.JoinedWith != *m.JoinedWith {
 			return true
 		}
 	}

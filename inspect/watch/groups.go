@@ -74,48 +74,48 @@ const (
 )
 
 // Groups processes a poll of one coordinator's groups, and returns the resulting events.
-func (d *Differ) Groups(look GroupsLook) []Event {
-	if look.Answered.IsZero() {
-		look.Answered = look.At
+func (d *Differ) Groups(poll GroupsLook) []Event {
+	if poll.Answered.IsZero() {
+		poll.Answered = poll.At
 	}
 	var fresh newGroups
 	var events []Event
-	isNew, forgotten := setOf(look.Appeared), setOf(look.Forgotten)
-	sorted := slices.SortedFunc(slices.Values(look.Groups), func(a, b Group) int { return cmp.Compare(a.Group, b.Group) })
+	isNew, forgotten := setOf(poll.Appeared), setOf(poll.Forgotten)
+	sorted := slices.SortedFunc(slices.Values(poll.Groups), func(a, b Group) int { return cmp.Compare(a.Group, b.Group) })
 	for _, now := range sorted {
 		state, known := d.groups.known[now.Group]
 		appeared := isNew[now.Group]
 		switch {
-		case known && state.at.After(look.At):
+		case known && state.at.After(poll.At):
 		case known:
-			events = append(events, d.groupEvents(state, now, look)...)
-		case d.hold(now, appeared, look):
+			events = append(events, d.groupEvents(state, now, poll)...)
+		case d.hold(now, appeared, poll):
 		default:
 			delete(d.groups.held, now.Group)
-			d.groups.known[now.Group] = newGroupState(now, look.At)
-			d.groups.known[now.Group].respondedAt = look.Answered
-			fresh.add(now, appeared, look.At)
+			d.groups.known[now.Group] = newGroupState(now, poll.At)
+			d.groups.known[now.Group].respondedAt = poll.Answered
+			fresh.add(now, appeared, poll.At)
 		}
 	}
-	for _, name := range slices.Sorted(slices.Values(look.Absent)) {
+	for _, name := range slices.Sorted(slices.Values(poll.Absent)) {
 		delete(d.groups.held, name)
 		state, known := d.groups.known[name]
 		switch {
 		case !known && forgotten[name]:
 			continue // it was listed, but never described
 		case !known:
-			d.groups.known[name] = &groupState{absent: true, at: look.At}
+			d.groups.known[name] = &groupState{absent: true, at: poll.At}
 			fresh.absent = append(fresh.absent, name)
-		case state.at.After(look.At), state.settledAt.After(look.At):
+		case state.at.After(poll.At), state.settledAt.After(poll.At):
 		case !state.absent:
-			events = append(events, vanished(state.seen, state.at, look.At))
-			gone := groupState{absent: true, at: look.At, seen: Group{OffsetsPartition: state.seen.OffsetsPartition}}
+			events = append(events, vanished(state.seen, state.at, poll.At))
+			gone := groupState{absent: true, at: poll.At, seen: Group{OffsetsPartition: state.seen.OffsetsPartition}}
 			if state.followsLog && !state.tombstoned {
-				gone.awaitsTombstone = look.Answered
+				gone.awaitsTombstone = poll.Answered
 			}
 			*state = gone
 		default:
-			state.at = look.At
+			state.at = poll.At
 		}
 		if state := d.groups.known[name]; state.absent {
 			delete(d.lags, name)
@@ -124,7 +124,7 @@ func (d *Differ) Groups(look GroupsLook) []Event {
 			}
 		}
 	}
-	return append(fresh.events(look.At), events...)
+	return append(fresh.events(poll.At), events...)
 }
 
 func setOf(names []string) map[string]bool {
@@ -145,21 +145,21 @@ func (d *Differ) forget(name string) {
 
 // hold defers a newly observed group until the log has been read past the poll,
 // and reports whether it did.
-func (d *Differ) hold(now Group, appeared bool, look GroupsLook) bool {
-	if now.Type != typeClassic || !d.isLogged(now) || d.hasOutage(partLog, look.Node) {
+func (d *Differ) hold(now Group, appeared bool, poll GroupsLook) bool {
+	if now.Type != typeClassic || !d.isLogged(now) || d.hasOutage(partLog, poll.Node) {
 		return false
 	}
 	held := d.groups.held[now.Group]
 	if held == nil {
-		held = &heldGroup{since: look.At}
+		held = &heldGroup{since: poll.At}
 		d.groups.held[now.Group] = held
 	}
-	if look.At.Sub(held.since) >= logDelay {
+	if poll.At.Sub(held.since) >= logDelay {
 		return false
 	}
 	held.group = now
-	held.at = look.At
-	held.respondedAt = look.Answered
+	held.at = poll.At
+	held.respondedAt = poll.Answered
 	held.appeared = held.appeared || appeared
 	return true
 }
@@ -213,8 +213,8 @@ func appearedWith(now Group, after, at time.Time) Event {
 	return event
 }
 
-func vanished(was Group, after, at time.Time) Event {
-	return Event{Kind: KindGroup, At: at, After: after, Group: &GroupChange{Group: was.Group, From: &was.State, FromType: &was.Type}}
+func vanished(previous Group, after, at time.Time) Event {
+	return Event{Kind: KindGroup, At: at, After: after, Group: &GroupChange{Group: previous.Group, From: &previous.State, FromType: &previous.Type}}
 }
 
 // wasRecreated reports whether a group with epochs was deleted and recreated.
@@ -224,17 +224,17 @@ func wasRecreated(before, now Group) bool {
 	if before.Type != now.Type || before.Type == typeClassic || before.Generation == nil || now.Generation == nil || *now.Generation >= *before.Generation {
 		return false
 	}
-	were := membersByID(before)
-	return !slices.ContainsFunc(now.Members, func(m Member) bool { _, was := were[m.ID]; return was })
+	membersBefore := membersByID(before)
+	return !slices.ContainsFunc(now.Members, func(m Member) bool { _, was := membersBefore[m.ID]; return was })
 }
 
 // groupEvents compares a polled group with its known state.
-func (d *Differ) groupEvents(state *groupState, now Group, look GroupsLook) []Event {
-	at := look.At
+func (d *Differ) groupEvents(state *groupState, now Group, poll GroupsLook) []Event {
+	at := poll.At
 	if state.absent {
 		after, awaitsTombstone := state.at, state.awaitsTombstone
 		*state = *newGroupState(now, at)
-		state.respondedAt = look.Answered
+		state.respondedAt = poll.Answered
 		if now.Type == typeClassic && d.isLogged(now) {
 			// The group was absent, so all of its records are new.
 			state.reported = Group{}
@@ -248,12 +248,12 @@ func (d *Differ) groupEvents(state *groupState, now Group, look GroupsLook) []Ev
 		return nil // the log is ahead of this poll
 	}
 	if wasRecreated(state.reported, now) {
-		was, after := state.seen, state.at
+		previous, after := state.seen, state.at
 		if now.OffsetsPartition == nil {
-			now.OffsetsPartition = was.OffsetsPartition
+			now.OffsetsPartition = previous.OffsetsPartition
 		}
 		*state = *newGroupState(now, at)
-		return []Event{vanished(was, after, at), appearedWith(now, after, at)}
+		return []Event{vanished(previous, after, at), appearedWith(now, after, at)}
 	}
 	before, after := state.seen, state.at
 	if now.OffsetsPartition == nil {
@@ -261,7 +261,7 @@ func (d *Differ) groupEvents(state *groupState, now Group, look GroupsLook) []Ev
 	}
 	state.seen = now
 	state.at = at
-	state.respondedAt = look.Answered
+	state.respondedAt = poll.Answered
 	var events []Event
 	members := len(now.Members)
 	if before.Type != now.Type {
@@ -286,7 +286,7 @@ func (d *Differ) groupEvents(state *groupState, now Group, look GroupsLook) []Ev
 		state.emptyReads = 0
 	}
 	state.settledAt, state.unsettledAt = at, time.Time{}
-	if !d.waitsForLog(state, look) {
+	if !d.waitsForLog(state, poll) {
 		events = append(events, state.reportFromPolls()...)
 	}
 	return events
@@ -294,14 +294,14 @@ func (d *Differ) groupEvents(state *groupState, now Group, look GroupsLook) []Ev
 
 // waitsForLog reports whether polled changes should be left for the log to
 // report.
-func (d *Differ) waitsForLog(state *groupState, look GroupsLook) bool {
+func (d *Differ) waitsForLog(state *groupState, poll GroupsLook) bool {
 	if !state.followsLog {
 		return false
 	}
 	if state.pending == nil {
 		return true
 	}
-	if late := look.At.Sub(state.pending.At) >= logDelay; late || d.hasOutage(partLog, look.Node) {
+	if late := poll.At.Sub(state.pending.At) >= logDelay; late || d.hasOutage(partLog, poll.Node) {
 		state.usePolls()
 		return false
 	}

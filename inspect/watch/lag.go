@@ -29,19 +29,19 @@ type backlog struct {
 // A stall ends when the committed offset changes or no record is waiting. It also ends if the
 // partition has had no owner, or has not been polled, for ten minutes. While a stall lasts, it is
 // reported again if a different open transaction starts to block the partition.
-func (d *Differ) Offsets(look OffsetsLook) []Event {
-	state, known := d.groups.known[look.Group]
+func (d *Differ) Offsets(poll OffsetsLook) []Event {
+	state, known := d.groups.known[poll.Group]
 	if !known || state.absent {
 		return nil
 	}
 	owned, _ := owners(state.reported)
-	lags := d.lags[look.Group]
+	lags := d.lags[poll.Group]
 	if lags == nil {
 		lags = map[partitionKey]*backlog{}
-		d.lags[look.Group] = lags
+		d.lags[poll.Group] = lags
 	}
 	var events []Event
-	for _, o := range look.Offsets {
+	for _, o := range poll.Offsets {
 		key := partitionKey{o.Topic, o.Partition}
 		if lags[key] == nil {
 			if !o.isWaiting() {
@@ -49,16 +49,16 @@ func (d *Differ) Offsets(look OffsetsLook) []Event {
 			}
 			lags[key] = &backlog{committed: o.Committed}
 		}
-		was := lags[key].at
-		if change := lags[key].update(look, o, owned[key] != "", d.config.StallAfter); change != nil {
+		previous := lags[key].at
+		if change := lags[key].update(poll, o, owned[key] != "", d.config.StallAfter); change != nil {
 			change.Owner = cmp.Or(memberRef(state.reported, owned[key]), change.Owner)
-			events = append(events, Event{Kind: KindLag, At: look.At, After: was, Lag: change})
+			events = append(events, Event{Kind: KindLag, At: poll.At, After: previous, Lag: change})
 		}
 		if !o.isWaiting() {
 			delete(lags, key)
 		}
 	}
-	return append(events, expire(lags, look.At)...)
+	return append(events, expire(lags, poll.At)...)
 }
 
 func (o Offset) lag() int64 { return max(o.End-max(o.Committed, o.From, 0), 0) }
@@ -66,33 +66,33 @@ func (o Offset) lag() int64 { return max(o.End-max(o.Committed, o.From, 0), 0) }
 func (o Offset) isWaiting() bool { return o.lag() > 0 && !o.CaughtUp }
 
 // update applies one poll, and returns the change to report, or nil.
-func (b *backlog) update(look OffsetsLook, o Offset, owned bool, stallAfter time.Duration) *LagChange {
+func (b *backlog) update(poll OffsetsLook, o Offset, owned bool, stallAfter time.Duration) *LagChange {
 	moved := o.Committed != b.committed
 	waiting := o.isWaiting()
-	b.committed, b.at = o.Committed, look.At
+	b.committed, b.at = o.Committed, poll.At
 	if moved || !waiting {
 		b.clock = progress.Clock{}
 	}
 	if waiting {
-		b.clock.Observe(look.At, owned)
+		b.clock.Observe(poll.At, owned)
 	}
 	stalled := b.clock.Stalled(o.Due, stallAfter)
 	if stalled == (b.stall != nil) && (!stalled || sameTransaction(b.stall.Transaction, o.Transaction)) {
 		return nil
 	}
 	change := &LagChange{
-		Group: look.Group, Topic: o.Topic, Partition: o.Partition, Stalled: stalled,
+		Group: poll.Group, Topic: o.Topic, Partition: o.Partition, Stalled: stalled,
 		Committed: o.Committed, End: o.End, Lag: o.lag(),
 	}
 	if stalled {
-		b.stall, b.since = change, look.At.Add(-b.clock.Waited(o.Due))
+		b.stall, b.since = change, poll.At.Add(-b.clock.Waited(o.Due))
 		change.Transaction = o.Transaction
 	} else {
 		change.Owner = b.stall.Owner
 		change.Abandoned = waiting && !moved && b.clock.Since().IsZero()
 		b.stall = nil
 	}
-	change.For = Millis(look.At.Sub(b.since))
+	change.For = Millis(poll.At.Sub(b.since))
 	return change
 }
 
@@ -112,10 +112,10 @@ func expire(lags map[partitionKey]*backlog, now time.Time) []Event {
 			continue
 		}
 		delete(lags, key)
-		if was := b.stall; was != nil {
+		if previous := b.stall; previous != nil {
 			events = append(events, Event{Kind: KindLag, At: now, After: b.at, Lag: &LagChange{
-				Group: was.Group, Topic: was.Topic, Partition: was.Partition, Abandoned: true,
-				Committed: was.Committed, End: was.End, Lag: was.Lag, For: Millis(b.at.Sub(b.since)), Owner: was.Owner,
+				Group: previous.Group, Topic: previous.Topic, Partition: previous.Partition, Abandoned: true,
+				Committed: previous.Committed, End: previous.End, Lag: previous.Lag, For: Millis(b.at.Sub(b.since)), Owner: previous.Owner,
 			}})
 		}
 	}

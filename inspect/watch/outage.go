@@ -31,27 +31,27 @@ func keyOf(part string, node *int32) outageKey {
 // Failed processes a failed poll. Once polls of the same [FailedLook.Part] have been failing for
 // [Config.Patience], it returns one [KindSight] event for the outage. The time is measured from the
 // start of the first failed poll, so a single poll that times out can trigger the event.
-func (d *Differ) Failed(look FailedLook) []Event {
-	if look.Began.IsZero() {
-		look.Began = look.At
+func (d *Differ) Failed(poll FailedLook) []Event {
+	if poll.Began.IsZero() {
+		poll.Began = poll.At
 	}
-	key := keyOf(look.Part, look.Node)
+	key := keyOf(poll.Part, poll.Node)
 	current, ok := d.outages[key]
 	if !ok {
-		current = &outage{since: look.Began, failing: map[string]time.Time{}}
+		current = &outage{since: poll.Began, failing: map[string]time.Time{}}
 		d.outages[key] = current
 	}
-	since, fails := current.failing[look.Of]
+	since, fails := current.failing[poll.Of]
 	if !fails {
-		since = look.Began
-		current.failing[look.Of] = since
+		since = poll.Began
+		current.failing[poll.Of] = since
 	}
-	if current.reported || look.At.Sub(since) < d.config.Patience {
+	if current.reported || poll.At.Sub(since) < d.config.Patience {
 		return nil
 	}
 	current.reported = true
-	return []Event{{Kind: KindSight, At: look.At, After: since, Sight: &SightChange{
-		Part: look.Part, Node: look.Node, Lost: true, Code: look.Code, Message: look.Message,
+	return []Event{{Kind: KindSight, At: poll.At, After: since, Sight: &SightChange{
+		Part: poll.Part, Node: poll.Node, Lost: true, Code: poll.Code, Message: poll.Message,
 	}}}
 }
 
@@ -59,13 +59,13 @@ func (d *Differ) Failed(look FailedLook) []Event {
 // Identify the poll with the values that you would put in [FailedLook.Part], [FailedLook.Node] and
 // [FailedLook.Of]. Call Saw before you pass the poll's result to the Differ, so that the recovery
 // event comes first.
-func (d *Differ) Saw(part string, node *int32, of string, at time.Time) []Event {
+func (d *Differ) Saw(part string, node *int32, kind string, at time.Time) []Event {
 	key := keyOf(part, node)
 	current, ok := d.outages[key]
 	if !ok {
 		return nil
 	}
-	delete(current.failing, of)
+	delete(current.failing, kind)
 	if len(current.failing) > 0 {
 		return nil
 	}

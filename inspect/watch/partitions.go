@@ -12,7 +12,7 @@ type topicState struct {
 	// id is the topic ID in the first poll, and lastID in the latest. Either may be unknown.
 	id, lastID [16]byte
 	partitions []partitionState // sorted by number
-	look       int              // the last poll that included it
+	lastPoll   int              // the last poll that included it
 }
 
 // partitionState is a [Partition] in less than half the memory.
@@ -75,38 +75,38 @@ func (t *topicState) isRecreated(seen []Partition) bool {
 
 // Partitions processes a poll of brokers and partitions, and returns the resulting events. These
 // include created and deleted topics, and elections in previously known partitions.
-func (d *Differ) Partitions(look PartitionsLook) []Event {
+func (d *Differ) Partitions(poll PartitionsLook) []Event {
 	first := d.topics == nil
 	if first {
 		d.topics = map[string]*topicState{}
 	}
-	wereLive := d.brokers
-	wereAt := d.addresses
+	previousBrokers := d.brokers
+	previousAddresses := d.addresses
 	at := d.partitionsAt
-	d.brokers = slices.Sorted(slices.Values(look.Brokers))
-	d.addresses = maps.Clone(look.Addresses)
-	d.partitionsAt = look.At
+	d.brokers = slices.Sorted(slices.Values(poll.Brokers))
+	d.addresses = maps.Clone(poll.Addresses)
+	d.partitionsAt = poll.At
 	d.partitionPolls++
 	var events []Event
 	if !first && !d.config.OnlyCoordinators {
-		events = d.brokerEvents(wereLive, wereAt, at, look.At)
+		events = d.brokerEvents(previousBrokers, previousAddresses, at, poll.At)
 	}
-	sorted := sortedPartitions(look.Partitions)
+	sorted := sortedPartitions(poll.Partitions)
 	for rest := sorted; len(rest) > 0; {
 		n := slices.IndexFunc(rest, func(p Partition) bool { return p.Topic != rest[0].Topic })
 		if n < 0 {
 			n = len(rest)
 		}
-		events = append(events, d.topicEvents(rest[:n], first, wereLive, at, look.At)...)
+		events = append(events, d.topicEvents(rest[:n], first, previousBrokers, at, poll.At)...)
 		rest = rest[n:]
 	}
 	if first {
 		if !d.config.OnlyCoordinators {
-			events = append(events, Event{Kind: KindSnapshot, At: look.At, Snapshot: d.firstPartitions(sorted)})
+			events = append(events, Event{Kind: KindSnapshot, At: poll.At, Snapshot: d.firstPartitions(sorted)})
 		}
 		return events
 	}
-	return append(events, d.deleted(look.Unanswered, at, look.At)...)
+	return append(events, d.deleted(poll.Unanswered, at, poll.At)...)
 }
 
 // SortPartitions sorts partitions by topic and number. Sorting them before you pass them to a
@@ -147,7 +147,7 @@ func (d *Differ) firstPartitions(sorted []Partition) *Snapshot {
 }
 
 // topicEvents compares a polled topic with its known state.
-func (d *Differ) topicEvents(seen []Partition, first bool, wereLive []int32, after, at time.Time) []Event {
+func (d *Differ) topicEvents(seen []Partition, first bool, previousBrokers []int32, after, at time.Time) []Event {
 	name := seen[0].Topic
 	state, known := d.topics[name]
 	recreated := known && state.isRecreated(seen)
@@ -158,7 +158,7 @@ func (d *Differ) topicEvents(seen []Partition, first bool, wereLive []int32, aft
 			from = &n
 			d.forgetTopic(name)
 		}
-		d.topics[name] = &topicState{id: seen[0].TopicID, lastID: seen[0].TopicID, look: d.partitionPolls}
+		d.topics[name] = &topicState{id: seen[0].TopicID, lastID: seen[0].TopicID, lastPoll: d.partitionPolls}
 		d.topics[name].add(seen)
 		if first || !d.watches(name) {
 			return nil
@@ -166,7 +166,7 @@ func (d *Differ) topicEvents(seen []Partition, first bool, wereLive []int32, aft
 		return []Event{topicEvent(name, from, len(seen), recreated, seen, after, at)}
 	}
 	wasID := state.lastID
-	state.look, state.lastID = d.partitionPolls, seen[0].TopicID
+	state.lastPoll, state.lastID = d.partitionPolls, seen[0].TopicID
 	var events []Event
 	var added []Partition
 	for _, now := range seen {
@@ -183,7 +183,7 @@ func (d *Differ) topicEvents(seen []Partition, first bool, wereLive []int32, aft
 			now.ELR, now.LastKnownELR = before.ELR, before.LastKnownELR
 		}
 		*stored = stateOf(now)
-		events = append(events, d.partitionEvents(before, now, wereLive, after, at)...)
+		events = append(events, d.partitionEvents(before, now, previousBrokers, after, at)...)
 	}
 	if len(added) == 0 {
 		return events
@@ -204,11 +204,11 @@ func topicEvent(name string, from *int, to int, recreated bool, added []Partitio
 
 // deleted forgets and reports the topics missing from the last poll, except
 // those that had an error.
-func (d *Differ) deleted(unanswered []string, after, at time.Time) []Event {
+func (d *Differ) deleted(failedTopics []string, after, at time.Time) []Event {
 	var gone []string
-	stay := setOf(unanswered)
+	stay := setOf(failedTopics)
 	for name, state := range d.topics {
-		if state.look != d.partitionPolls && !stay[name] {
+		if state.lastPoll != d.partitionPolls && !stay[name] {
 			gone = append(gone, name)
 		}
 	}
@@ -241,29 +241,29 @@ func (d *Differ) watches(topic string) bool {
 	return !d.config.OnlyCoordinators && (d.config.Topics == nil || d.named[topic])
 }
 
-func (d *Differ) brokerEvents(were []int32, wereAt map[int32]string, after, at time.Time) []Event {
+func (d *Differ) brokerEvents(were []int32, previousAddresses map[int32]string, after, at time.Time) []Event {
 	var events []Event
 	emit := func(change BrokerChange) {
 		events = append(events, Event{Kind: KindBroker, At: at, After: after, Broker: &change})
 	}
 	for _, node := range without(were, d.brokers) {
-		emit(BrokerChange{Node: node, Address: wereAt[node]})
+		emit(BrokerChange{Node: node, Address: previousAddresses[node]})
 	}
 	for _, node := range d.brokers {
-		was, is := wereAt[node], d.addresses[node]
+		previous, current := previousAddresses[node], d.addresses[node]
 		switch {
 		case !slices.Contains(were, node):
-			emit(BrokerChange{Node: node, Up: true, Address: is})
-		case was != "" && is != "" && was != is:
-			emit(BrokerChange{Node: node, Up: true, Address: is, WasAt: was})
+			emit(BrokerChange{Node: node, Up: true, Address: current})
+		case previous != "" && current != "" && previous != current:
+			emit(BrokerChange{Node: node, Up: true, Address: current, WasAt: previous})
 		}
 	}
 	return events
 }
 
-func (d *Differ) partitionEvents(before, now Partition, wereLive []int32, after, at time.Time) []Event {
+func (d *Differ) partitionEvents(before, now Partition, previousBrokers []int32, after, at time.Time) []Event {
 	var events []Event
-	held := election{before: before, after: now, wereLive: wereLive, areLive: d.brokers, gap: at.Sub(after)}
+	held := election{before: before, after: now, previousBrokers: previousBrokers, areLive: d.brokers, gap: at.Sub(after)}
 	held.lost = d.lastLeader(held)
 	if change := leaderChange(held); change != nil {
 		if d.watches(now.Topic) {

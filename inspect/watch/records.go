@@ -12,42 +12,42 @@ import (
 // To make it switch to records, pass it a read of the log to its end, a poll of the group, and a
 // second read to the end. It switches if the second read has no record of the group. Repeat these
 // steps after you skip records ([RecordsLook.Gaps]).
-func (d *Differ) Records(look RecordsLook) []Event {
-	if look.Answered.IsZero() {
-		look.Answered = look.At
+func (d *Differ) Records(poll RecordsLook) []Event {
+	if poll.Answered.IsZero() {
+		poll.Answered = poll.At
 	}
 	logged := map[int32]bool{}
 	maps.Copy(logged, d.groups.logged)
-	for _, p := range slices.Concat(look.Begun, look.Partitions) {
+	for _, p := range slices.Concat(poll.Begun, poll.Partitions) {
 		logged[p] = true
 	}
-	for _, p := range look.Gaps {
+	for _, p := range poll.Gaps {
 		delete(logged, p)
 	}
 	d.groups.logged = logged
 	for _, state := range d.groups.known {
-		if slices.ContainsFunc(look.Gaps, state.hasLog) {
+		if slices.ContainsFunc(poll.Gaps, state.hasLog) {
 			state.skipRecords()
 		}
 	}
 	touched := map[string]*GroupRecord{} // the last record of each group
-	for i := range look.Records {
-		touched[look.Records[i].Group] = &look.Records[i]
+	for i := range poll.Records {
+		touched[poll.Records[i].Group] = &poll.Records[i]
 	}
-	events, caughtUp := d.release(look, touched)
-	for _, record := range look.Records {
+	events, caughtUp := d.release(poll, touched)
+	for _, record := range poll.Records {
 		if state, known := d.groups.known[record.Group]; known && !caughtUp[record.Group] && (state.followsLog || state.absent) {
-			events = append(events, recordEvents(state, record, look.Answered)...)
+			events = append(events, recordEvents(state, record, poll.Answered)...)
 		}
 	}
 	for name, state := range d.groups.known {
-		if !state.awaitsTombstone.After(look.At) && slices.ContainsFunc(look.Partitions, state.hasLog) {
+		if !state.awaitsTombstone.After(poll.At) && slices.ContainsFunc(poll.Partitions, state.hasLog) {
 			state.awaitsTombstone = time.Time{} // no tombstone will come: the group had no records
 		}
 		if touched[name] != nil {
 			state.respondedAt = time.Time{} // the poll may predate the record
 		}
-		if state.seen.Type != typeClassic || state.respondedAt.IsZero() || state.respondedAt.After(look.At) || !slices.ContainsFunc(look.Partitions, state.isIn) {
+		if state.seen.Type != typeClassic || state.respondedAt.IsZero() || state.respondedAt.After(poll.At) || !slices.ContainsFunc(poll.Partitions, state.isIn) {
 			continue
 		}
 		state.respondedAt = time.Time{}
@@ -63,15 +63,15 @@ func (d *Differ) Records(look RecordsLook) []Event {
 // gap. If a group has new records, the last one becomes its state and it is
 // added to caughtUp, so that even a constantly rebalancing group is reported
 // promptly. Other groups wait for another poll.
-func (d *Differ) release(look RecordsLook, touched map[string]*GroupRecord) (events []Event, caughtUp map[string]bool) {
+func (d *Differ) release(poll RecordsLook, touched map[string]*GroupRecord) (events []Event, caughtUp map[string]bool) {
 	var fresh newGroups
 	var at time.Time
 	caughtUp = map[string]bool{}
 	for _, name := range slices.Sorted(maps.Keys(d.groups.held)) {
 		held := d.groups.held[name]
 		partition := *held.group.OffsetsPartition
-		lost := slices.Contains(look.Gaps, partition)
-		read := slices.Contains(look.Partitions, partition) && !held.respondedAt.IsZero() && !held.respondedAt.After(look.At)
+		lost := slices.Contains(poll.Gaps, partition)
+		read := slices.Contains(poll.Partitions, partition) && !held.respondedAt.IsZero() && !held.respondedAt.After(poll.At)
 		last := touched[name]
 		hasNoRecord := last == nil && read
 		switch {
@@ -82,10 +82,10 @@ func (d *Differ) release(look RecordsLook, touched map[string]*GroupRecord) (eve
 			held.respondedAt = time.Time{} // the poll may predate the record, so wait for another
 			continue
 		default:
-			was := held.group
-			held.group = groupOf(*last, was.OffsetsPartition)
-			held.at = look.Answered
-			held.group.ProtocolType = was.ProtocolType
+			previous := held.group
+			held.group = groupOf(*last, previous.OffsetsPartition)
+			held.at = poll.Answered
+			held.group.ProtocolType = previous.ProtocolType
 			caughtUp[name] = true
 		}
 		delete(d.groups.held, name)

@@ -371,15 +371,15 @@ func TestLogReportsReplacedStaticMember(t *testing.T) {
 		m.Instance = &instance
 		return m
 	}
-	a, was, is := member("a", 0), static("b-1"), static("b-2")
+	a, previous, current := member("a", 0), static("b-1"), static("b-2")
 	leader := "a"
 	restart := GroupRecord{
-		Group: "g", Written: start.Add(50 * time.Minute), Entered: start, Generation: 5, Leader: &leader, Members: []Member{a, is},
+		Group: "g", Written: start.Add(50 * time.Minute), Entered: start, Generation: 5, Leader: &leader, Members: []Member{a, current},
 	}
-	for _, before := range []*GroupRecord{nil, {Group: "g", Written: start, Entered: start, Generation: 5, Leader: &leader, Members: []Member{a, was}}} {
+	for _, before := range []*GroupRecord{nil, {Group: "g", Written: start, Entered: start, Generation: 5, Leader: &leader, Members: []Member{a, previous}}} {
 		d := NewDiffer(Config{})
 		d.Records(RecordsLook{At: start, Begun: []int32{7}})
-		d.Groups(GroupsLook{At: start, Groups: []Group{{Group: "g", Type: "classic", State: "Stable", OffsetsPartition: node(7), Members: []Member{a, was}}}})
+		d.Groups(GroupsLook{At: start, Groups: []Group{{Group: "g", Type: "classic", State: "Stable", OffsetsPartition: node(7), Members: []Member{a, previous}}}})
 		d.Records(RecordsLook{At: start.Add(time.Second), Partitions: []int32{7}})
 		if before != nil {
 			d.Records(RecordsLook{At: start.Add(2 * time.Second), Partitions: []int32{7}, Records: []GroupRecord{*before}})

@@ -94,11 +94,11 @@ func draw(c Content) *drawing {
 	s := newScale(t)
 	d := &drawing{Narrow: s.ticks(chartWidth * 0.18), Wide: s.ticks(chartWidth * 0.13), Has: map[string]bool{}}
 	for _, out := range s.omitted() {
-		why := "nothing changed"
+		reason := "nothing changed"
 		if out.isUnseen {
-			why = "not observed"
+			reason = "not observed"
 		}
-		d.LeftOut = append(d.LeftOut, fmt.Sprintf("%s to %s (%s): %s", clock(out.From, t.From, t.To), clock(out.To, t.From, t.To), about.Duration(out.To.Sub(out.From)), why))
+		d.LeftOut = append(d.LeftOut, fmt.Sprintf("%s to %s (%s): %s", clock(out.From, t.From, t.To), clock(out.To, t.From, t.To), about.Duration(out.To.Sub(out.From)), reason))
 		d.Breaks = append(d.Breaks, gap{box{percent(out.x), percent(out.width)}, out.isUnseen})
 	}
 	for _, u := range t.Unseen {
@@ -138,13 +138,13 @@ func draw(c Content) *drawing {
 func (d *drawing) drawUnowned(t *explain.Timeline, s scale) {
 	var shade, sizes, still strings.Builder
 	var lasted, all time.Duration
-	most, of := 0, 0
+	most, total := 0, 0
 	for _, u := range t.Unowned {
 		shade.WriteString(s.rectangle(u.Span, 100))
 		sizes.WriteString(s.rectangle(u.Span, 15+85*u.Partitions/max(1, u.Of)))
 		lasted += u.To.Sub(u.From)
 		if u.Partitions > most {
-			most, of = u.Partitions, u.Of
+			most, total = u.Partitions, u.Of
 		}
 		if u.Partitions == u.Of {
 			still.WriteString(s.rectangle(u.Span, 100))
@@ -158,11 +158,11 @@ func (d *drawing) drawUnowned(t *explain.Timeline, s scale) {
 	case most == 0:
 		d.Without = "none observed"
 	case all == lasted:
-		d.Without = fmt.Sprintf("all %s, for %s", thousands(of), about.Duration(lasted))
+		d.Without = fmt.Sprintf("all %s, for %s", thousands(total), about.Duration(lasted))
 	case all > 0:
-		d.Without = fmt.Sprintf("some for %s, all %s for %s of that", about.Duration(lasted), thousands(of), about.Duration(all))
+		d.Without = fmt.Sprintf("some for %s, all %s for %s of that", about.Duration(lasted), thousands(total), about.Duration(all))
 	default:
-		d.Without = fmt.Sprintf("up to %s of %s, for %s", thousands(most), thousands(of), about.Duration(lasted))
+		d.Without = fmt.Sprintf("up to %s of %s, for %s", thousands(most), thousands(total), about.Duration(lasted))
 	}
 }
 
@@ -199,7 +199,7 @@ func (d *drawing) writeLog(t *explain.Timeline, all []row) {
 		var parts []string
 		for _, kind := range kinds {
 			if len(names[kind]) > 0 {
-				parts = append(parts, few(names[kind], 4)+" "+verbPhrase(kind, len(names[kind])))
+				parts = append(parts, abbreviateList(names[kind], 4)+" "+verbPhrase(kind, len(names[kind])))
 			}
 		}
 		return strings.Join(parts, "; ")

@@ -46,19 +46,19 @@ var kinds = []explain.EventKind{
 
 // verbPhrase describes an event of n members.
 func verbPhrase(kind explain.EventKind, n int) string {
-	was := "was"
+	previous := "was"
 	if n > 1 {
-		was = "were"
+		previous = "were"
 	}
 	switch kind {
 	case explain.ClientSilent:
-		return "timed out and " + was + " removed"
+		return "timed out and " + previous + " removed"
 	case explain.ClientDropped:
-		return "did not rejoin in time and " + was + " dropped"
+		return "did not rejoin in time and " + previous + " dropped"
 	case explain.ClientRefused:
-		return was + " rejected"
+		return previous + " rejected"
 	case explain.ClientSlow:
-		return was + " slow"
+		return previous + " slow"
 	case explain.ClientWent:
 		return "went away"
 	}
@@ -319,11 +319,11 @@ func groupsOf(all []row) []rows {
 	if len(all) <= fewRows {
 		return []rows{{Rows: all}}
 	}
-	var by [uneventful + 1][]row
+	var buckets [uneventful + 1][]row
 	for _, r := range all {
-		by[r.severity] = append(by[r.severity], r)
+		buckets[r.severity] = append(buckets[r.severity], r)
 	}
-	shown := by[troubled]
+	shown := buckets[troubled]
 	more := []row(nil)
 	if len(shown) > maxShown+2 {
 		shown, more = shown[:maxShown], shown[maxShown:]
@@ -331,8 +331,8 @@ func groupsOf(all []row) []rows {
 	groups := []rows{{Rows: shown}}
 	for _, fold := range []rows{
 		{counted(len(more), "more member") + " involved", more},
-		{counted(len(by[joinedOrLeft]), "member") + " that joined or left normally", by[joinedOrLeft]},
-		{counted(len(by[uneventful]), "member") + " without events", by[uneventful]},
+		{counted(len(buckets[joinedOrLeft]), "member") + " that joined or left normally", buckets[joinedOrLeft]},
+		{counted(len(buckets[uneventful]), "member") + " without events", buckets[uneventful]},
 	} {
 		if len(fold.Rows) > 0 {
 			groups = append(groups, fold)

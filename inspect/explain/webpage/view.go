@@ -69,14 +69,14 @@ func newView(c Content) view {
 	}
 	for _, d := range c.Verdicts {
 		mayBeHarmless := d.Cause != explain.Empty && strings.HasPrefix(d.Do, "Nothing")
-		one := verdict{
+		entry := verdict{
 			Name: sentence(strings.ReplaceAll(string(d.Cause), "-", " ")), Sure: string(d.Sure), Shares: shares(d, c.Rebalances),
 			Says: visible(d.Says), Do: visible(d.Do), IsFine: d.Cause == explain.Fine || mayBeHarmless,
 		}
 		for _, e := range d.Evidence {
-			one.Evidence = append(one.Evidence, line{clock(e.At, from, to), visible(e.Text)})
+			entry.Evidence = append(entry.Evidence, line{clock(e.At, from, to), visible(e.Text)})
 		}
-		v.Verdicts = append(v.Verdicts, one)
+		v.Verdicts = append(v.Verdicts, entry)
 	}
 	var sources []string
 	for _, s := range c.Sources {
@@ -97,7 +97,7 @@ func newView(c Content) view {
 }
 
 // shares describes how many of the rebalances a verdict explains or prolonged.
-func shares(v explain.Verdict, of int) string {
+func shares(v explain.Verdict, total int) string {
 	var parts []string
 	if v.Explains > 0 && v.Cause != explain.Empty { // rebalances do not cause an empty group
 		parts = append(parts, fmt.Sprintf("accounts for %s", thousands(v.Explains)))
@@ -108,7 +108,7 @@ func shares(v explain.Verdict, of int) string {
 	if len(parts) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s of %s", strings.Join(parts, " and "), counted(of, "rebalance"))
+	return fmt.Sprintf("%s of %s", strings.Join(parts, " and "), counted(total, "rebalance"))
 }
 
 // sentence capitalizes the first letter.

@@ -24,7 +24,7 @@ func contents() map[string]Content {
 	return map[string]Content{
 		"a crowd": crowd(), "hostile names": hostile(), "a calm group": one.content("orders"),
 		"no timeline": alone, "nothing": {}, "nothing seen": {Diagnosis: explain.Replay("orders", nil, explain.Limits{}, explain.Period{})},
-		"hidden": hidden(), "deserted": deserted(),
+		"hidden": hidden(), "deserted": markIfEmptied(),
 	}
 }
 
@@ -218,11 +218,11 @@ func TestNoteGivesFinalState(t *testing.T) {
 func hidden() Content {
 	i := newIncident(6, memberOf("orders-0", 1), memberOf("orders-1", 1))
 	record := i.seen[0].Record
-	look := explain.Observation{At: noon, Source: explain.SourcePoll, Look: groupIn(record)}
-	again := look
+	poll := explain.Observation{At: noon, Source: explain.SourcePoll, Look: groupIn(record)}
+	again := poll
 	again.At = noon.Add(5 * time.Second)
-	return Content{Diagnosis: explain.Replay("orders", []explain.Observation{look, again}, explain.Limits{}, explain.Period{
-		Span: explain.Span{From: noon.Add(-time.Hour), To: again.At}, Seen: []explain.Span{{From: look.At, To: again.At}},
+	return Content{Diagnosis: explain.Replay("orders", []explain.Observation{poll, again}, explain.Limits{}, explain.Period{
+		Span: explain.Span{From: noon.Add(-time.Hour), To: again.At}, Seen: []explain.Span{{From: poll.At, To: again.At}},
 	})}
 }
 
@@ -281,7 +281,7 @@ func TestScale(t *testing.T) {
 }
 
 func TestADesertedGroupIsNotBlamedOnItsRebalances(t *testing.T) {
-	page := render(t, deserted())
+	page := render(t, markIfEmptied())
 	if !strings.Contains(page, "has had no members for") || strings.Contains(strings.ToLower(page), "accounts for") {
 		t.Errorf("the page should say that the group has no members, and not that this accounts for rebalances:\n%s", page)
 	}

@@ -34,11 +34,11 @@ func short(name string) string {
 	return string(runes[:most-end-1]) + "…" + string(runes[len(runes)-end:])
 }
 
-func counted(n int, what string) string {
+func counted(n int, noun string) string {
 	if n == 1 {
-		return "1 " + what
+		return "1 " + noun
 	}
-	return fmt.Sprintf("%s %ss", thousands(n), what)
+	return fmt.Sprintf("%s %ss", thousands(n), noun)
 }
 
 func thousands(n int) string {
@@ -83,13 +83,13 @@ func partitionsOf(topics []watch.TopicPartitions) string {
 			}
 			i = last + 1
 		}
-		all = append(all, visible(t.Topic)+" "+few(ranges, 12))
+		all = append(all, visible(t.Topic)+" "+abbreviateList(ranges, 12))
 	}
-	return few(all, 12)
+	return abbreviateList(all, 12)
 }
 
-// few joins the first items and counts the rest.
-func few(all []string, most int) string {
+// abbreviateList joins the first items and counts the rest.
+func abbreviateList(all []string, most int) string {
 	if len(all) > most+1 {
 		return fmt.Sprintf("%s and %s more", strings.Join(all[:most], ", "), thousands(len(all)-most))
 	}

@@ -132,7 +132,7 @@ func (w *watcher) pollController(ctx context.Context, node int32, done func()) e
 	w.mu.Lock()
 	w.controllerSeen = at
 	w.mu.Unlock()
-	w.succeeded(ctx, subject{part: partController}, at, func(d *watch.Differ) []watch.Event { return d.Controller(controllerLook(quorum, at)) })
+	w.succeeded(ctx, subject{part: partController}, at, func(d *watch.Differ) []watch.Event { return d.Controller(controllerSnapshot(quorum, at)) })
 	return nil
 }
 
@@ -197,7 +197,7 @@ func (w *watcher) pollListener(ctx context.Context, seed *kgo.Broker) {
 	}
 	w.kraftOnly.Store(true)
 	w.succeeded(ctx, subject{part: partController}, at, func(d *watch.Differ) []watch.Event {
-		return append(d.Saw(partControllers, nil, "", at), d.Controller(controllerLook(quorum, at))...)
+		return append(d.Saw(partControllers, nil, "", at), d.Controller(controllerSnapshot(quorum, at))...)
 	})
 }
 
@@ -217,6 +217,6 @@ func (w *watcher) hasController() bool {
 	return time.Since(w.controllerResponded) < controllerTimeout
 }
 
-func controllerLook(quorum *rpc.QuorumPartition, at time.Time) watch.ControllerLook {
+func controllerSnapshot(quorum *rpc.QuorumPartition, at time.Time) watch.ControllerLook {
 	return watch.ControllerLook{At: at, Controller: watch.Controller{Node: wire.Known(quorum.LeaderID), Epoch: quorum.LeaderEpoch}}
 }

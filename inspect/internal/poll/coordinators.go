@@ -38,7 +38,7 @@ func (c *coordinatorWatch) unplaced() []string {
 func (c *coordinatorWatch) search(ctx context.Context) {
 	names := c.unplaced()
 	if len(names) == 0 {
-		c.clearFailure(ctx, ofSearch)
+		c.clearFailure(ctx, kindSearch)
 		return
 	}
 	all := true
@@ -46,7 +46,7 @@ func (c *coordinatorWatch) search(ctx context.Context) {
 	if !all {
 		return
 	}
-	c.clearFailure(ctx, ofSearch)
+	c.clearFailure(ctx, kindSearch)
 	c.mu.Lock()
 	c.searched[c.node] = true
 	everywhere := !slices.ContainsFunc(c.layout.brokers, func(node int32) bool { return !c.searched[node] })
@@ -62,7 +62,7 @@ func (c *coordinatorWatch) search(ctx context.Context) {
 func (c *coordinatorWatch) searchFor(ctx context.Context, names []string) bool {
 	resp, at, err := sendLimited[*kmsg.DescribeGroupsResponse](ctx, c.watcher, c.node, false, pollTimeout, rpc.DescribeRequest(wire.TypeClassic, names))
 	if err != nil {
-		c.fail(ctx, ofSearch, at, problem.From(err, "", fmt.Sprintf("determine which groups broker %d coordinates", c.node), "DESCRIBE on each group"))
+		c.fail(ctx, kindSearch, at, problem.From(err, "", fmt.Sprintf("determine which groups broker %d coordinates", c.node), "DESCRIBE on each group"))
 		return false
 	}
 	c.mu.Lock()
@@ -133,7 +133,7 @@ func (c *coordinatorWatch) findRejected(ctx context.Context) {
 	}
 	c.mu.Unlock()
 	if len(groups) == 0 {
-		c.clearFailure(ctx, ofCoordinators)
+		c.clearFailure(ctx, kindCoordinators)
 		return
 	}
 	slices.Sort(groups)
@@ -141,10 +141,10 @@ func (c *coordinatorWatch) findRejected(ctx context.Context) {
 	req.CoordinatorKey = groups[0] // before v4 (Kafka 3.0), brokers read only this key
 	resp, at, err := sendLimited[*kmsg.FindCoordinatorResponse](ctx, c.watcher, c.node, false, pollTimeout, req)
 	if err != nil {
-		c.fail(ctx, ofCoordinators, at, problem.From(err, "", fmt.Sprintf("find the coordinators of groups that broker %d rejects", c.node), "DESCRIBE on each group"))
+		c.fail(ctx, kindCoordinators, at, problem.From(err, "", fmt.Sprintf("find the coordinators of groups that broker %d rejects", c.node), "DESCRIBE on each group"))
 		return
 	}
-	c.clearFailure(ctx, ofCoordinators)
+	c.clearFailure(ctx, kindCoordinators)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, result := range rpc.CoordinatorsIn(resp, groups[0]) {

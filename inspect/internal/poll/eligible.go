@@ -59,14 +59,14 @@ func (e *elrReader) poll(ctx context.Context, node int32, partitions []watch.Par
 	wanted := map[rpc.PartitionID]watch.Partition{}
 	for _, p := range partitions {
 		name := rpc.PartitionID{Topic: p.Topic, Partition: p.Partition}
-		was, known := e.known[name]
+		previous, known := e.known[name]
 		if known {
 			present[name] = true
 		}
 		switch {
 		case !p.Degraded() || p.LeaderEpoch == nil:
 			delete(e.known, name)
-		case known && was.epoch == *p.LeaderEpoch && slices.Equal(was.isr, p.ISR), len(wanted) >= elrBatchSize:
+		case known && previous.epoch == *p.LeaderEpoch && slices.Equal(previous.isr, p.ISR), len(wanted) >= elrBatchSize:
 		default:
 			wanted[name] = p
 		}

@@ -95,22 +95,22 @@ type coordinatorWatch struct {
 
 // Kinds of group polls. Describe requests use the group type as their kind.
 const (
-	ofList         = "list"
-	ofSearch       = "search"
-	ofCoordinators = "coordinators"
+	kindList         = "list"
+	kindSearch       = "search"
+	kindCoordinators = "coordinators"
 )
 
 // fail reports a failed poll of this broker's groups.
-func (c *coordinatorWatch) fail(ctx context.Context, of string, began time.Time, p problem.Problem) {
-	c.failing[of] = true
-	c.failed(ctx, subject{partGroups, &c.node, of}, began, p)
+func (c *coordinatorWatch) fail(ctx context.Context, kind string, began time.Time, p problem.Problem) {
+	c.failing[kind] = true
+	c.failed(ctx, subject{partGroups, &c.node, kind}, began, p)
 }
 
 // clearFailure clears an earlier failure, because the poll succeeded or is no longer needed.
-func (c *coordinatorWatch) clearFailure(ctx context.Context, of string) {
-	if c.failing[of] {
-		delete(c.failing, of)
-		c.succeeded(ctx, subject{partGroups, &c.node, of}, time.Now(), noEvents)
+func (c *coordinatorWatch) clearFailure(ctx context.Context, kind string) {
+	if c.failing[kind] {
+		delete(c.failing, kind)
+		c.succeeded(ctx, subject{partGroups, &c.node, kind}, time.Now(), noEvents)
 	}
 }
 
@@ -121,7 +121,7 @@ func (c *coordinatorWatch) run(ctx context.Context) {
 	interval := time.Duration(0)
 	for began := time.Now(); ; began = time.Now() {
 		if !c.mustList() {
-			c.clearFailure(ctx, ofList)
+			c.clearFailure(ctx, kindList)
 		} else if time.Since(c.listed) >= listInterval {
 			c.list(ctx)
 		}
@@ -179,11 +179,11 @@ func (c *coordinatorWatch) list(ctx context.Context) {
 	}
 	if err != nil {
 		if !errors.Is(err, kerr.CoordinatorLoadInProgress) && !errors.Is(err, kerr.CoordinatorNotAvailable) {
-			c.fail(ctx, ofList, at, problem.From(err, "", fmt.Sprintf("list the groups of broker %d", c.node), "DESCRIBE on the cluster or on each group"))
+			c.fail(ctx, kindList, at, problem.From(err, "", fmt.Sprintf("list the groups of broker %d", c.node), "DESCRIBE on the cluster or on each group"))
 		}
 		return
 	}
-	c.clearFailure(ctx, ofList)
+	c.clearFailure(ctx, kindList)
 	c.processList(resp, at)
 }
 
@@ -345,8 +345,8 @@ func topicsOfMembers(members []watch.Member) []string {
 				seen[topic] = true
 			}
 		}
-		for _, of := range m.Assigned {
-			seen[of.Topic] = true
+		for _, assigned := range m.Assigned {
+			seen[assigned.Topic] = true
 		}
 	}
 	return slices.Collect(maps.Keys(seen))
@@ -356,10 +356,10 @@ func topicsOfMembers(members []watch.Member) []string {
 func Assigned(members []watch.Member) rpc.PartitionSet {
 	var assigned []rpc.PartitionID
 	for i := range members {
-		for _, of := range members[i].Assigned {
-			assigned = slices.Grow(assigned, len(of.Partitions))
-			for _, p := range of.Partitions {
-				assigned = append(assigned, rpc.PartitionID{Topic: of.Topic, Partition: p})
+		for _, tp := range members[i].Assigned {
+			assigned = slices.Grow(assigned, len(tp.Partitions))
+			for _, p := range tp.Partitions {
+				assigned = append(assigned, rpc.PartitionID{Topic: tp.Topic, Partition: p})
 			}
 		}
 	}

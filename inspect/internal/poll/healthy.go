@@ -23,8 +23,8 @@ func (h *healthyTopics) unchanged(resp *kmsg.MetadataResponse) map[string]bool {
 	h.sums = make(map[string]uint64, len(before))
 	for _, topic := range resp.Topics {
 		if sum, healthy := h.sum(topic); healthy {
-			was, known := before[*topic.Topic]
-			h.sums[*topic.Topic], same[*topic.Topic] = sum, known && was == sum
+			previous, known := before[*topic.Topic]
+			h.sums[*topic.Topic], same[*topic.Topic] = sum, known && previous == sum
 		}
 	}
 	return same

@@ -44,10 +44,10 @@ type logTail struct {
 }
 
 // clearFailure clears an earlier failure, because the poll succeeded or is no longer needed.
-func (l *logTail) clearFailure(ctx context.Context, of string) {
-	if l.failing[of] {
-		delete(l.failing, of)
-		l.succeeded(ctx, subject{partLog, &l.node, of}, time.Now(), noEvents)
+func (l *logTail) clearFailure(ctx context.Context, kind string) {
+	if l.failing[kind] {
+		delete(l.failing, kind)
+		l.succeeded(ctx, subject{partLog, &l.node, kind}, time.Now(), noEvents)
 	}
 }
 
@@ -66,13 +66,13 @@ func (l *logTail) begin(ctx context.Context) {
 	if err != nil {
 		// Wait before reporting: a topic that was just created appears in the next metadata poll.
 		if l.concealed.IsZero() || time.Since(l.concealed) >= listInterval {
-			l.fail(ctx, ofRecords, time.Now(), err, nil)
+			l.fail(ctx, kindRecords, time.Now(), err, nil)
 		}
 		return
 	}
 	unread := slices.DeleteFunc(l.partitions(), func(p int32) bool { _, ok := l.readTo(p); return ok })
 	if len(unread) == 0 {
-		l.clearFailure(ctx, ofEnds)
+		l.clearFailure(ctx, kindEnds)
 		return
 	}
 	began := time.Now()
@@ -83,16 +83,16 @@ func (l *logTail) begin(ctx context.Context) {
 		})
 	}
 	if err != nil {
-		l.fail(ctx, ofEnds, began, err, slices.DeleteFunc(unread, func(p int32) bool { return slices.Contains(begun, p) }))
+		l.fail(ctx, kindEnds, began, err, slices.DeleteFunc(unread, func(p int32) bool { return slices.Contains(begun, p) }))
 		return
 	}
-	l.clearFailure(ctx, ofEnds)
+	l.clearFailure(ctx, kindEnds)
 }
 
 // Kinds of log polls: finding the end offsets, and fetching new records.
 const (
-	ofEnds    = "ends"
-	ofRecords = "records"
+	kindEnds    = "ends"
+	kindRecords = "records"
 )
 
 // hidden returns why the log is not visible, or nil if it is visible or not needed.
@@ -123,19 +123,19 @@ func (l *logTail) poll(ctx context.Context, wait bool) bool {
 	}
 	begun := slices.DeleteFunc(l.partitions(), func(p int32) bool { _, ok := l.readTo(p); return !ok })
 	if len(begun) == 0 {
-		l.clearFailure(ctx, ofRecords)
+		l.clearFailure(ctx, kindRecords)
 		return false
 	}
 	began := time.Now()
 	if err := l.fetch(ctx, begun, wait); err != nil {
-		l.fail(ctx, ofRecords, began, err, begun)
+		l.fail(ctx, kindRecords, began, err, begun)
 		return false
 	}
 	return true
 }
 
 // fail reports that the log cannot be read, so that the differ relies on describe results.
-func (l *logTail) fail(ctx context.Context, of string, began time.Time, err error, partitions []int32) {
+func (l *logTail) fail(ctx context.Context, kind string, began time.Time, err error, partitions []int32) {
 	p := problem.From(err, "", fmt.Sprintf("read %s, so generations and leaders of classic groups are not known", rpc.OffsetsTopicName), "READ on the topic "+rpc.OffsetsTopicName)
 	if errors.Is(err, rpc.ErrConcealed) {
 		p.Code = problem.OffsetsTopicConcealed
@@ -149,8 +149,8 @@ func (l *logTail) fail(ctx context.Context, of string, began time.Time, err erro
 		})
 		return
 	}
-	l.failing[of] = true
-	l.failed(ctx, subject{partLog, &l.node, of}, began, p)
+	l.failing[kind] = true
+	l.failed(ctx, subject{partLog, &l.node, kind}, began, p)
 }
 
 // partitions returns the partitions on this broker that may hold a watched classic group.
@@ -253,7 +253,7 @@ func (l *logTail) fetch(ctx context.Context, partitions []int32, wait bool) erro
 	l.send(ctx, func(d *watch.Differ) []watch.Event {
 		var events []watch.Event
 		if failure == nil {
-			events = append(d.Saw(partLog, &l.node, ofRecords, at), d.Saw(partLog, nil, "", at)...)
+			events = append(d.Saw(partLog, &l.node, kindRecords, at), d.Saw(partLog, nil, "", at)...)
 		}
 		return append(events, d.Records(snapshot)...)
 	})

@@ -80,10 +80,10 @@ type failedOffsets struct {
 	problem problem.Problem
 }
 
-func (l *lagPoll) fail(node int32, began time.Time, err error, doing, acl string) {
+func (l *lagPoll) fail(node int32, began time.Time, err error, action, acl string) {
 	l.found.Lock()
 	defer l.found.Unlock()
-	l.failed[node] = failedOffsets{began, problem.From(err, "", doing, acl)}
+	l.failed[node] = failedOffsets{began, problem.From(err, "", action, acl)}
 }
 
 // groupsAt returns a broker's groups, except share groups, whose offsets are stored elsewhere and
@@ -146,8 +146,8 @@ func (l *lagPoll) addCommitted(node int32, at time.Time, group string, commits r
 			offsets[p] = noCommit
 		}
 	}
-	for topic, of := range commits.Value.ByName {
-		for number, committed := range of {
+	for topic, byPartition := range commits.Value.ByName {
+		for number, committed := range byPartition {
 			switch p := (rpc.PartitionID{Topic: topic, Partition: number}); {
 			case committed.Err != nil:
 				delete(offsets, p)
@@ -178,7 +178,7 @@ func (l *lagPoll) forgetTopics(ctx context.Context) {
 	for _, name := range wire.SortedKeys(l.unauthorized) {
 		if !l.topics[name] {
 			delete(l.unauthorized, name)
-			l.succeeded(ctx, subject{part: partTopic + name, of: partOffsets}, time.Now(), noEvents)
+			l.succeeded(ctx, subject{part: partTopic + name, kind: partOffsets}, time.Now(), noEvents)
 		}
 	}
 }
@@ -189,7 +189,7 @@ type highWatermarks struct {
 	offsets    []int64
 }
 
-func (h highWatermarks) of(p rpc.PartitionID) (end int64, known bool) {
+func (h highWatermarks) endOf(p rpc.PartitionID) (end int64, known bool) {
 	i, wanted := h.partitions.Index(p)
 	if !wanted {
 		return -1, false
@@ -242,7 +242,7 @@ func (l *lagPoll) report(ctx context.Context, at time.Time, ends highWatermarks)
 		snapshot := watch.OffsetsLook{At: at, Group: group}
 		records := l.oldestOf(group)
 		for p := range l.committed[group] {
-			if end, ok := ends.of(p); ok {
+			if end, ok := ends.endOf(p); ok {
 				snapshot.Offsets = append(snapshot.Offsets, l.offset(at, group, p, end))
 			}
 		}

@@ -176,7 +176,7 @@ func (a *metadataPoller) failOver(node int32) {
 
 // process passes a response to the differ and updates the layout that the other pollers use.
 func (a *metadataPoller) process(ctx context.Context, resp *kmsg.MetadataResponse, at time.Time) bool {
-	snapshot := partitionsLook(resp, at, a.healthy.unchanged(resp))
+	snapshot := partitionsSnapshot(resp, at, a.healthy.unchanged(resp))
 	a.dropFenced(ctx, resp, &snapshot)
 	known := layout{brokers: slices.Sorted(slices.Values(snapshot.Brokers))}
 	known.metadata = a.node
@@ -326,9 +326,9 @@ func offsetsLeaders(partitions []kmsg.MetadataResponseTopicPartition) []int32 {
 	return leaders
 }
 
-// partitionsLook converts a response. It lists the unchanged topics as unanswered, so that the
+// partitionsSnapshot converts a response. It lists the unchanged topics as unanswered, so that the
 // differ keeps their state without a copy of their partitions.
-func partitionsLook(resp *kmsg.MetadataResponse, at time.Time, unchanged map[string]bool) watch.PartitionsLook {
+func partitionsSnapshot(resp *kmsg.MetadataResponse, at time.Time, unchanged map[string]bool) watch.PartitionsLook {
 	snapshot := watch.PartitionsLook{At: at, Addresses: addressesOf(resp)}
 	for _, broker := range resp.Brokers {
 		snapshot.Brokers = append(snapshot.Brokers, broker.NodeID)

@@ -281,8 +281,8 @@ func (r *Recorder) pollCommits(ctx context.Context) {
 		for _, partition := range wire.SortedKeys(commits[topic]) {
 			name := rpc.PartitionID{Topic: topic, Partition: partition}
 			offset := commits[topic][partition].Offset
-			was, known := r.committed[name]
-			isUnchanged := known && was == offset
+			previous, known := r.committed[name]
+			isUnchanged := known && previous == offset
 			if offset < 0 || isUnchanged {
 				continue
 			}
@@ -341,7 +341,7 @@ func (r *Recorder) pollTopics(ctx context.Context) {
 	if len(hidden) > 0 {
 		// The coordinator also omits these topics' committed offsets.
 		slices.Sort(hidden)
-		doing := fmt.Sprintf("describe %s or read the group's committed offsets there", problem.FewOf(hidden))
-		r.miss(recordedTopics, problem.From(kerr.TopicAuthorizationFailed, r.Group, doing, "DESCRIBE on the topics "+problem.FewOf(hidden)))
+		action := fmt.Sprintf("describe %s or read the group's committed offsets there", problem.FewOf(hidden))
+		r.miss(recordedTopics, problem.From(kerr.TopicAuthorizationFailed, r.Group, action, "DESCRIBE on the topics "+problem.FewOf(hidden)))
 	}
 }

@@ -81,7 +81,7 @@ func (l *lagPoll) trackStuck(at time.Time, ends highWatermarks) map[rpc.Partitio
 		}
 		_, assigned := l.membersOf(group)
 		for p, committed := range offsets {
-			end, known := ends.of(p)
+			end, known := ends.endOf(p)
 			if !known {
 				continue
 			}

@@ -159,13 +159,13 @@ func (w *watcher) send(ctx context.Context, apply update) bool {
 type subject struct {
 	part string
 	node *int32
-	of   string
+	kind string
 }
 
 // succeeded delivers the result of a successful poll.
 func (w *watcher) succeeded(ctx context.Context, s subject, at time.Time, apply update) bool {
 	return w.send(ctx, func(d *watch.Differ) []watch.Event {
-		return append(d.Saw(s.part, s.node, s.of, at), apply(d)...)
+		return append(d.Saw(s.part, s.node, s.kind, at), apply(d)...)
 	})
 }
 
@@ -175,7 +175,7 @@ func (w *watcher) failed(ctx context.Context, s subject, began time.Time, p prob
 		return false
 	}
 	failure := watch.FailedLook{
-		Began: began, At: time.Now(), Part: s.part, Node: s.node, Of: s.of, Code: string(p.Code), Message: p.Message,
+		Began: began, At: time.Now(), Part: s.part, Node: s.node, Of: s.kind, Code: string(p.Code), Message: p.Message,
 	}
 	return w.send(ctx, func(d *watch.Differ) []watch.Event { return d.Failed(failure) })
 }
@@ -240,18 +240,18 @@ func (w *watcher) layoutNow() (layout, <-chan struct{}) {
 func (w *watcher) setLayout(now layout) (gone []int32) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	was := w.layout
+	previous := w.layout
 	w.layout = now
-	for _, node := range was.brokers {
+	for _, node := range previous.brokers {
 		if !slices.Contains(now.brokers, node) {
 			gone = append(gone, node)
 		}
 	}
-	if !slices.Equal(was.brokers, now.brokers) {
+	if !slices.Equal(previous.brokers, now.brokers) {
 		clear(w.lists) // groups may have moved
 		clear(w.searched)
 	}
-	if !slices.Equal(was.brokers, now.brokers) || !slices.Equal(was.offsets, now.offsets) || was.modulus != now.modulus {
+	if !slices.Equal(previous.brokers, now.brokers) || !slices.Equal(previous.offsets, now.offsets) || previous.modulus != now.modulus {
 		close(w.moved)
 		w.moved = make(chan struct{})
 	}

@@ -44,7 +44,7 @@ type Heard struct {
 // returns "" if the log has such events.
 func (h Heard) Without(group string) string {
 	const limit = 5
-	lines := many(h.Lines, "line")
+	lines := countNoun(h.Lines, "line")
 	switch {
 	case len(h.Said) > 0:
 		return ""
@@ -68,11 +68,11 @@ func (h Heard) Without(group string) string {
 			quoted[len(quoted)-1] = fmt.Sprintf("%d or more other groups", more+1)
 		}
 	}
-	of := 0
+	total := 0
 	for _, n := range h.Others {
-		of += n
+		total += n
 	}
-	return fmt.Sprintf("none of its %s is about group %q; %d %s about %s", lines, group, of+h.MoreOthers, plural(of+h.MoreOthers, "is", "are"), listed(quoted))
+	return fmt.Sprintf("none of its %s is about group %q; %d %s about %s", lines, group, total+h.MoreOthers, plural(total+h.MoreOthers, "is", "are"), joinWithAnd(quoted))
 }
 
 // ReadMemberEvents reads the events that a group's members logged, one JSON object per line. Package member
@@ -92,26 +92,26 @@ func (h Heard) Without(group string) string {
 //
 // If r fails or there are more than a million events, ReadMemberEvents returns an error together with the
 // events read so far.
-func ReadMemberEvents(r io.Reader, group string, since time.Time) (heard Heard, err error) {
+func ReadMemberEvents(r io.Reader, group string, since time.Time) (parsed Heard, err error) {
 	lines := bufio.NewReaderSize(r, maxLineBytes)
 	type failing struct {
 		member string
 		partition
 	}
-	// A failing handler logs every attempt, so each record gets two adjacent entries in heard.Said,
+	// A failing handler logs every attempt, so each record gets two adjacent entries in parsed.Said,
 	// for its first and its latest failure. failures has the indexes of the first.
 	failures := map[failing][]int{}
 	var warnings latestWarnings
-	defer func() { heard.Said = append(slices.Compact(heard.Said), warnings...) }()
+	defer func() { parsed.Said = append(slices.Compact(parsed.Said), warnings...) }()
 	for {
 		raw, err := readLine(lines)
 		if err == io.EOF {
-			return heard, nil
+			return parsed, nil
 		}
 		if err != nil {
-			return heard, fmt.Errorf("reading member events failed after %d events: %w", len(heard.Said), err)
+			return parsed, fmt.Errorf("reading member events failed after %d events: %w", len(parsed.Said), err)
 		}
-		heard.Lines++
+		parsed.Lines++
 		var line struct {
 			MemberEvent
 			Time  logTime `json:"time"`
@@ -124,47 +124,47 @@ func ReadMemberEvents(r io.Reader, group string, since time.Time) (heard Heard, 
 		err = json.Unmarshal(raw, &line)
 		isMalformed := err != nil && !isTypeMismatch(err)
 		if isMalformed || time.Time(line.Time).IsZero() {
-			heard.Skipped++
+			parsed.Skipped++
 			continue
 		}
-		said := line.MemberEvent
-		said.Error = cmp.Or(said.Error, line.Err)
-		said.Kind = cmp.Or(said.Kind, line.Event)
-		if said.Kind == "" {
-			said.Kind = kindIn(line.Msg)
+		event := line.MemberEvent
+		event.Error = cmp.Or(event.Error, line.Err)
+		event.Kind = cmp.Or(event.Kind, line.Event)
+		if event.Kind == "" {
+			event.Kind = kindIn(line.Msg)
 		}
-		said.nameByID()
-		if !said.isRelevant() {
+		event.nameByID()
+		if !event.isRelevant() {
 			continue
 		}
-		o := Observation{At: time.Time(line.Time), Source: SourceMember, Said: &said}
-		key := failing{said.Member, partition{said.Topic, said.Partition}}
-		failed, isFailure := failures[key], said.Kind == "handler-failed"
-		known := slices.IndexFunc(failed, func(i int) bool { return heard.Said[i].Said.repeats(&said) })
+		o := Observation{At: time.Time(line.Time), Source: SourceMember, Said: &event}
+		key := failing{event.Member, partition{event.Topic, event.Partition}}
+		failed, isFailure := failures[key], event.Kind == eventHandlerFailed
+		known := slices.IndexFunc(failed, func(i int) bool { return parsed.Said[i].Said.repeats(&event) })
 		switch {
 		case line.Group != "" && line.Group != group:
-			heard.other(line.Group)
+			parsed.other(line.Group)
 		case time.Time(line.Time).Before(since):
-			heard.Early++
-		case !said.isAnalyzed():
+			parsed.Early++
+		case !event.isAnalyzed():
 			warnings.add(o)
 		case known >= 0:
-			first, latest := &heard.Said[failed[known]], &heard.Said[failed[known]+1]
+			first, latest := &parsed.Said[failed[known]], &parsed.Said[failed[known]+1]
 			if o.At.Before(first.At) {
 				*first = o
-			} else if !o.At.Before(latest.At) && said.Attempt >= min(latest.Said.Attempt, minRepeats) { // the count restarts
+			} else if !o.At.Before(latest.At) && event.Attempt >= min(latest.Said.Attempt, minRepeats) { // the count restarts
 				*latest = o
 			}
 		case isFailure && len(failed) == maxFailed:
-			oldest := slices.MinFunc(failed, func(a, b int) int { return heard.Said[a+1].At.Compare(heard.Said[b+1].At) })
-			heard.Said[oldest], heard.Said[oldest+1] = o, o
-		case len(heard.Said) >= maxEvents:
-			return heard, fmt.Errorf("the log has more than %d member events; select a shorter period", maxEvents)
+			oldest := slices.MinFunc(failed, func(a, b int) int { return parsed.Said[a+1].At.Compare(parsed.Said[b+1].At) })
+			parsed.Said[oldest], parsed.Said[oldest+1] = o, o
+		case len(parsed.Said) >= maxEvents:
+			return parsed, fmt.Errorf("the log has more than %d member events; select a shorter period", maxEvents)
 		case isFailure:
-			failures[key] = append(failed, len(heard.Said))
-			heard.Said = append(heard.Said, o, o)
+			failures[key] = append(failed, len(parsed.Said))
+			parsed.Said = append(parsed.Said, o, o)
 		default:
-			heard.Said = append(heard.Said, o)
+			parsed.Said = append(parsed.Said, o)
 		}
 	}
 }

@@ -257,10 +257,10 @@ func equal[T comparable](a, b *T) bool {
 	return *a == *b
 }
 
-func without(all, these []int32) []int32 {
+func without(all, excluded []int32) []int32 {
 	left := []int32{}
 	for _, n := range all {
-		if !slices.Contains(these, n) {
+		if !slices.Contains(excluded, n) {
 			left = append(left, n)
 		}
 	}

@@ -20,14 +20,14 @@ func letterWith(headers ...string) *kgo.Record {
 	return r
 }
 
-// oldLetter holds the headers that the first release wrote.
-var oldLetter = []string{
+// oldDeadLetter holds the headers that the first release wrote.
+var oldDeadLetter = []string{
 	"own", "1",
 	"groupkit.dead-letter.topic", "orders", "groupkit.dead-letter.partition", "3",
 	"groupkit.dead-letter.offset", "1500", "groupkit.dead-letter.error", "no such customer",
 }
 
-var newLetter = append(oldLetter[:len(oldLetter):len(oldLetter)],
+var newDeadLetter = append(oldDeadLetter[:len(oldDeadLetter):len(oldDeadLetter)],
 	"groupkit.dead-letter.group", "billing", "groupkit.dead-letter.attempts", "5", "groupkit.dead-letter.time", "1700000000123")
 
 func big(n uint64, size int) string {
@@ -35,7 +35,7 @@ func big(n uint64, size int) string {
 	return string(all[8-size:])
 }
 
-var springLetter = []string{
+var springDeadLetter = []string{
 	"kafka_dlt-exception-fqcn", "org.springframework.kafka.listener.ListenerExecutionFailedException",
 	"kafka_dlt-exception-cause-fqcn", "java.lang.IllegalStateException",
 	"kafka_dlt-exception-message", "Listener failed; no such customer", "kafka_dlt-exception-stacktrace", "…",
@@ -55,21 +55,21 @@ func TestRead(t *testing.T) {
 		headers []string
 		want    string
 	}{
-		"the first release": {oldLetter, `"origin":{"topic":"orders","partition":3,"offset":1500,"time":null},"group":null,"attempts":null,"error":"no such customer","replays":0`},
-		"current release":   {newLetter, origin + `"group":"billing","attempts":5,"error":"no such customer","replays":0`},
-		"Spring":            {springLetter, origin + `"group":"billing","attempts":null,"error":"java.lang.IllegalStateException: no such customer","replays":0`},
+		"the first release": {oldDeadLetter, `"origin":{"topic":"orders","partition":3,"offset":1500,"time":null},"group":null,"attempts":null,"error":"no such customer","replays":0`},
+		"current release":   {newDeadLetter, origin + `"group":"billing","attempts":5,"error":"no such customer","replays":0`},
+		"Spring":            {springDeadLetter, origin + `"group":"billing","attempts":null,"error":"java.lang.IllegalStateException: no such customer","replays":0`},
 		"Spring, by a key that does not decode": {[]string{"kafka_dlt-key-exception-fqcn", "DeserializationException", "kafka_dlt-key-exception-message", "failed", "kafka_dlt-original-topic", "orders"},
 			`"origin":{"topic":"orders","partition":null,"offset":null,"time":null},"group":null,"attempts":null,"error":"DeserializationException: failed","replays":0`},
-		"current release, then the first release": {with(newLetter, oldLetter...), `"origin":{"topic":"orders","partition":3,"offset":1500,"time":null},"group":null,"attempts":null,"error":"no such customer","replays":0`},
-		"Spring, then current release":            {with(springLetter, newLetter...), origin + `"group":"billing","attempts":5,"error":"no such customer","replays":0`},
-		"current release, then Spring":            {with(newLetter, springLetter...), origin + `"group":"billing","attempts":null,"error":"java.lang.IllegalStateException: no such customer","replays":0`},
-		"Connect, then current release":           {with([]string{"__connect.errors.topic", "rows", "__connect.errors.connector.name", "archive"}, newLetter...), origin + `"group":"billing","attempts":5,"error":"no such customer","replays":0`},
+		"current release, then the first release": {with(newDeadLetter, oldDeadLetter...), `"origin":{"topic":"orders","partition":3,"offset":1500,"time":null},"group":null,"attempts":null,"error":"no such customer","replays":0`},
+		"Spring, then current release":            {with(springDeadLetter, newDeadLetter...), origin + `"group":"billing","attempts":5,"error":"no such customer","replays":0`},
+		"current release, then Spring":            {with(newDeadLetter, springDeadLetter...), origin + `"group":"billing","attempts":null,"error":"java.lang.IllegalStateException: no such customer","replays":0`},
+		"Connect, then current release":           {with([]string{"__connect.errors.topic", "rows", "__connect.errors.connector.name", "archive"}, newDeadLetter...), origin + `"group":"billing","attempts":5,"error":"no such customer","replays":0`},
 		"a cycle of causes, on Windows": {[]string{"__streams.errors.exception", "A", "__streams.errors.stacktrace", "A\r\n\tat f\r\nCaused by: B: b\r\n\tSuppressed: C\r\n\tCaused by: D\r\nCaused by: [CIRCULAR REFERENCE: A]\r\n"},
 			`"origin":null,"group":null,"attempts":null,"error":"B: b","replays":0`},
 		"without headers": {nil, `"origin":null,"group":null,"attempts":null,"error":null,"replays":0`},
 		"invalid numbers": {[]string{"kafka_dlt-original-topic", "orders", "kafka_dlt-original-partition", "3", "kafka_dlt-original-offset", big(1<<63, 8), "kafka_dlt-original-timestamp", big(1<<62, 8)},
 			`"origin":{"topic":"orders","partition":null,"offset":null,"time":null},"group":null,"attempts":null,"error":null,"replays":0`},
-		"replayed, by a member that restores the topic": {with(replayed, with(newLetter, "groupkit.replay.to", "billing.replay")...), origin + `"group":"billing","attempts":5,"error":"no such customer","replays":2`},
+		"replayed, by a member that restores the topic": {with(replayed, with(newDeadLetter, "groupkit.replay.to", "billing.replay")...), origin + `"group":"billing","attempts":5,"error":"no such customer","replays":2`},
 		"replayed, by another client": {with(replayed, "groupkit.replay.to", "billing.replay", "kafka_dlt-original-topic", "billing.replay", "kafka_dlt-original-partition", big(0, 4)),
 			origin + `"group":null,"attempts":null,"error":null,"replays":2`},
 		"replayed to its topic": {with(replayed, "groupkit.replay.to", "orders", "kafka_dlt-original-topic", "orders", "kafka_dlt-original-partition", big(1, 4)),
@@ -85,16 +85,16 @@ func TestRead(t *testing.T) {
 }
 
 func TestHeadersOfARecord(t *testing.T) {
-	letter := deadletters.Read(letterWith(append(newLetter[:len(newLetter):len(newLetter)], springLetter...)...))
-	if own := letter.Headers(); len(own) != 1 || own[0].Key != "own" {
+	record := deadletters.Read(letterWith(append(newDeadLetter[:len(newDeadLetter):len(newDeadLetter)], springDeadLetter...)...))
+	if own := record.Headers(); len(own) != 1 || own[0].Key != "own" {
 		t.Errorf("got original headers %v, want only own", own)
 	}
 }
 
 // A group that consumes Connect's dead-letter topic needs those headers again after a replay.
 func TestHeadersOfAnEarlierConnectFailureAreKept(t *testing.T) {
-	letter := deadletters.Read(letterWith(append([]string{"__connect.errors.topic", "rows"}, newLetter...)...))
-	if own := letter.Headers(); len(own) != 2 || own[0].Key != "__connect.errors.topic" {
+	record := deadletters.Read(letterWith(append([]string{"__connect.errors.topic", "rows"}, newDeadLetter...)...))
+	if own := record.Headers(); len(own) != 2 || own[0].Key != "__connect.errors.topic" {
 		t.Errorf("got original headers %v, want Connect's and own", own)
 	}
 }
@@ -104,9 +104,9 @@ func FuzzRead(f *testing.F) {
 	f.Add("kafka_original-topic", "orders", "kafka_original-partition", big(3, 4))
 	f.Add("__connect.errors.topic", "rows", "__connect.errors.offset", "-1")
 	f.Fuzz(func(t *testing.T, key, value, otherKey, otherValue string) {
-		letter := deadletters.Read(letterWith(key, value, otherKey, otherValue))
-		if _, err := json.Marshal(letter); err != nil || len(letter.Headers()) > 2 {
-			t.Errorf("got error %v and headers %v, want JSON and at most two headers", err, letter.Headers())
+		record := deadletters.Read(letterWith(key, value, otherKey, otherValue))
+		if _, err := json.Marshal(record); err != nil || len(record.Headers()) > 2 {
+			t.Errorf("got error %v and headers %v, want JSON and at most two headers", err, record.Headers())
 		}
 	})
 }
