@@ -11,11 +11,17 @@ import (
 // loadReason begins the reason that a leader logs for a rebalance by member.Config.AutoBalance.
 const loadReason = "AutoBalance:"
 
-// isForLoad reports whether AutoBalance triggered r, according to the leader's metadata or log. If members
-// also joined or left, they are the cause.
+// postponedReason is the reason that a leader logs when it makes moves that a move limit postponed.
+const postponedReason = "making postponed partition moves"
+
+func (c MemberEventCause) isForLoad() bool {
+	return c.Kind == "forced" && (strings.HasPrefix(c.Detail, loadReason) || strings.Contains(c.Detail, postponedReason))
+}
+
+// isForLoad reports whether AutoBalance or a move limit triggered r, according to the leader's metadata
+// or log. If members also joined or left, they are the cause.
 func (r *rebalance) isForLoad() bool {
-	return r.isQuiet() && (r.loadBalancer() != nil ||
-		slices.ContainsFunc(r.causes, func(c MemberEventCause) bool { return c.Kind == "forced" && strings.HasPrefix(c.Detail, loadReason) }))
+	return r.isQuiet() && (r.loadBalancer() != nil || slices.ContainsFunc(r.causes, MemberEventCause.isForLoad))
 }
 
 // loadBalancer returns the member whose count of load rebalances rose in r, or nil.
@@ -35,7 +41,7 @@ func (r *rebalance) loadBalancer() *watch.Member {
 
 // describeForLoad describes a rebalance that has a loadBalancer.
 func (r *rebalance) describeForLoad() string {
-	text := "the same members; AutoBalance on " + memberName(r.loadBalancer().MemberRef) + " triggered it"
+	text := "the same members; AutoBalance or a move limit on " + memberName(r.loadBalancer().MemberRef) + " triggered it"
 	var relieved []watch.MemberRef
 	for _, m := range r.before.Members {
 		if current := r.memberAfter(m.ID); current != nil && current.Assigned != nil && losesPartitions(m, *current) {

@@ -52,6 +52,7 @@ func loadCases() []loadCase {
 		}, Fine, 1},
 		{"ten in ten minutes", often, Fine, 10},
 		{"the leader's log", reason("AutoBalance: a member is at 130% of its capacity"), Fine, 1},
+		{"postponed moves", reason("making postponed partition moves"), Fine, 1},
 		{"Replan", reason("the config changed"), Fine, 0},
 		{"a later rebalance", append(move(3), record(900, 4, leader(1, 0, 1, 3), relieved)), Unexplained, 1},
 		{"a count from before the observed period", []Observation{record(0, 7, leader(3, 0, 1), b), record(600, 8, leader(3, 0, 1, 3), relieved)}, Unexplained, 0},

@@ -18,7 +18,7 @@ type outcomes struct {
 	end        time.Time // time of the last observation
 	joined     int       // new members, excluding returns
 	requested  int       // rebalances that a member requested, other than for load
-	forLoad    int       // rebalances that AutoBalance triggered
+	forLoad    int       // rebalances that AutoBalance or a move limit triggered
 }
 
 // outcome is a departure and the client's return, if any.
@@ -181,9 +181,9 @@ func summarize(h *history, f outcomes, verdict *finding) {
 	}
 	parts = append(parts, n.clauses()...)
 	if f.forLoad == 1 {
-		parts = append(parts, "AutoBalance moved partitions off a busy member")
+		parts = append(parts, "AutoBalance moved partitions off a busy member, or the leader made postponed moves")
 	} else if f.forLoad > 1 {
-		parts = append(parts, "AutoBalance moved partitions off a busy member "+times(f.forLoad))
+		parts = append(parts, "AutoBalance moved partitions off a busy member "+times(f.forLoad)+", or the leader made postponed moves")
 	}
 	switch {
 	case f.requested == 0:

@@ -139,7 +139,8 @@ type Account struct {
 	At         []time.Time `json:"at"`
 	// AutoBalance is how many of these rebalances were triggered by member.Config.AutoBalance to
 	// even out load. It is set only if Cause is [Fine]. With cooperative rebalancing, moving a
-	// partition takes two rebalances, and only the first counts here.
+	// partition takes two rebalances, and only the first counts here. It includes the rebalances for
+	// moves that assign.LimitMoves or assign.Balanced.MaxMoves postponed.
 	AutoBalance int `json:"autoBalance,omitempty"`
 }
 

@@ -251,7 +251,8 @@ type GenerationChange struct {
 	// move takes two rebalances: the first counts it in Revoked, and the second in Moved.
 	Revoked int `json:"revoked,omitempty"`
 	// AutoBalance reports that member.Config.AutoBalance triggered the rebalance, or the move that
-	// the rebalance continues. It is false if members also joined or left.
+	// the rebalance continues. It is also true for moves that a move limit postponed, and false if
+	// members also joined or left.
 	AutoBalance bool `json:"autoBalance,omitempty"`
 	// NotStable is how long the group was not stable. It is zero if __consumer_offsets shows that a
 	// static member was replaced without a rebalance.

@@ -139,7 +139,7 @@ type Member struct {
 	// member.Config.WarmUp.
 	WarmUps []WarmUp `json:"warmUps,omitempty"`
 	// LoadRebalances counts the rebalances that the member, as group leader, has triggered to even
-	// out load; see member.Config.AutoBalance.
+	// out load (member.Config.AutoBalance) or to make postponed moves (assign.LimitMoves).
 	LoadRebalances int32 `json:"loadRebalances,omitempty"`
 	// JoinedWith is the generation that a classic member reported in its JoinGroup request, which
 	// is the last generation that it took part in. It is nil if the member is new or reported none.

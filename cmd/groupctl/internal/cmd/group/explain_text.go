@@ -97,7 +97,7 @@ func accounts(t *output.Table, d explain.Diagnosis) {
 	for _, a := range d.Accounts {
 		switch {
 		case a.AutoBalance > 0:
-			line(a.Rebalances, fmt.Sprintf("normal, of which AutoBalance triggered %d", a.AutoBalance))
+			line(a.Rebalances, fmt.Sprintf("normal, of which AutoBalance or a move limit triggered %d", a.AutoBalance))
 		case a.Cause == explain.Fine:
 			line(a.Rebalances, "normal: members joined, left or requested a rebalance")
 		case a.Verdict != nil:
