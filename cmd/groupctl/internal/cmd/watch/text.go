@@ -232,7 +232,7 @@ func rebalanceText(g *watch.GenerationChange) string {
 		parts = append(parts, output.Count(*g.Moved, "partition")+" moved")
 	}
 	if g.AutoBalance {
-		parts = append(parts, "triggered by AutoBalance to even out load")
+		parts = append(parts, "triggered by AutoBalance or a move limit")
 	}
 	return output.Name(g.Group) + ": " + strings.Join(parts, ", ")
 }
