@@ -158,7 +158,7 @@ var (
 		connect:   "Check the workers' logs at these times.",
 		streams:   "Check the instances' logs at these times.",
 	}
-	adviceNoAction = "Nothing."
+	doNothing = "Nothing."
 
 	adviceSlowAutoscaler = "Nothing, unless an autoscaler adds and removes members that often. In that case, lengthen its cooldown."
 

@@ -71,7 +71,7 @@ func TestLoadRebalancesAreRecognizedAndNoFault(t *testing.T) {
 		if len(d.Verdicts) != 1 || v.Cause != c.cause || forLoad != c.forLoad {
 			t.Errorf("%s: got verdicts %+v and %d load rebalances, want only %s and %d", c.name, d.Verdicts, forLoad, c.cause, c.forLoad)
 		}
-		if v.Cause == Fine && (v.Do != adviceNoAction || strings.Contains(v.Says, "AutoBalance") != (c.forLoad > 0)) {
+		if v.Cause == Fine && (v.Do != doNothing || strings.Contains(v.Says, "AutoBalance") != (c.forLoad > 0)) {
 			t.Errorf("%s: got %q and the advice %q, want no advice, and AutoBalance named only if it triggered a rebalance", c.name, v.Says, v.Do)
 		}
 	}

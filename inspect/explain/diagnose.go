@@ -39,7 +39,7 @@ func diagnose(h *history) (Diagnosis, []*finding) {
 		members := len(h.polls[n-1].Look.Members)
 		d.State, d.Members = h.polls[n-1].Look.State, &members
 	}
-	ordinary := newFinding(Fine, Certain, adviceNoAction)
+	ordinary := newFinding(Fine, Certain, doNothing)
 	all := findings(h, ordinary)
 	d.Verdicts = make([]Verdict, 0, len(all))
 	d.Accounts = countByCause(h, ordinary, all)

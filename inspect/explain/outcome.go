@@ -228,8 +228,8 @@ func summarize(h *history, f outcomes, verdict *finding) {
 		verdict.Sure = Possible
 		switch {
 		case f.requested > 0:
-			verdict.Do = strings.TrimPrefix(verdict.Do+" "+h.advise(adviceFindTrigger), adviceNoAction+" ")
-		case verdict.Do == adviceNoAction:
+			verdict.Do = strings.TrimPrefix(verdict.Do+" "+h.advise(adviceFindTrigger), doNothing+" ")
+		case verdict.Do == doNothing:
 			verdict.Do = adviceSlowAutoscaler
 		}
 	}

@@ -164,5 +164,5 @@ func addLag(h *history, verdict *finding) {
 		verdict.keepsUp = true
 		return
 	}
-	verdict.Sure, verdict.Do = Possible, strings.TrimPrefix(verdict.Do+" "+remedy, adviceNoAction+" ")
+	verdict.Sure, verdict.Do = Possible, strings.TrimPrefix(verdict.Do+" "+remedy, doNothing+" ")
 }

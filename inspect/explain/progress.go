@@ -190,7 +190,7 @@ func withProgress(h *history, ordinary *finding, all []*finding) []*finding {
 		if at := selfAssigned(h); !at.IsZero() {
 			verdict.Cause = Fine
 			verdict.Sure = Likely
-			verdict.Do = adviceNoAction
+			verdict.Do = doNothing
 			verdict.Members = nil
 			verdict.Says = "The group has no members, but its offsets keep advancing: its consumers assign partitions themselves, as Flink does."
 			verdict.addEvidence(at, h.commitSource(), "the last commit that advanced an offset")

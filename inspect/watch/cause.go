@@ -16,11 +16,11 @@ func (e *evidence) note(format string, args ...any) { *e = append(*e, fmt.Sprint
 // election holds a partition and the live brokers, before and after an
 // election.
 type election struct {
-	before, after   Partition
-	previousBrokers []int32
-	areLive         []int32
-	unseen          int32
-	gap             time.Duration // between the two polls
+	before, after Partition
+	wereLive      []int32
+	areLive       []int32
+	unseen        int32
+	gap           time.Duration // between the two polls
 	// lost is the last leader of a partition that has been leaderless despite
 	// electable replicas, or nil.
 	lost *lostLeader
@@ -129,7 +129,7 @@ func (e election) fromNone(seen *evidence) (Cause, []string) {
 		return CauseUnknown, *seen
 	}
 	to := *after.Leader
-	wasLive := slices.Contains(e.previousBrokers, to)
+	wasLive := slices.Contains(e.wereLive, to)
 	switch {
 	case slices.Contains(before.ISR, to):
 		seen.note("broker %d was in the ISR %s", to, list(before.ISR))

@@ -60,7 +60,7 @@ func TestCauses(t *testing.T) {
 		{"joined unseen", with(part(1, 6, 1), elr()), part(2, 7, 2, 3), all, []int32{2, 3}, 0, CauseBrokerGone, "has joined it since"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			change := leaderChange(election{before: test.before, after: test.after, previousBrokers: test.were, areLive: test.are, gap: test.gap})
+			change := leaderChange(election{before: test.before, after: test.after, wereLive: test.were, areLive: test.are, gap: test.gap})
 			if change == nil {
 				t.Fatalf("got no change, want %s", test.cause)
 			}

@@ -80,7 +80,7 @@ func (d *Differ) Partitions(poll PartitionsLook) []Event {
 	if first {
 		d.topics = map[string]*topicState{}
 	}
-	previousBrokers := d.brokers
+	wereLive := d.brokers
 	previousAddresses := d.addresses
 	at := d.partitionsAt
 	d.brokers = slices.Sorted(slices.Values(poll.Brokers))
@@ -89,7 +89,7 @@ func (d *Differ) Partitions(poll PartitionsLook) []Event {
 	d.partitionPolls++
 	var events []Event
 	if !first && !d.config.OnlyCoordinators {
-		events = d.brokerEvents(previousBrokers, previousAddresses, at, poll.At)
+		events = d.brokerEvents(wereLive, previousAddresses, at, poll.At)
 	}
 	sorted := sortedPartitions(poll.Partitions)
 	for rest := sorted; len(rest) > 0; {
@@ -97,7 +97,7 @@ func (d *Differ) Partitions(poll PartitionsLook) []Event {
 		if n < 0 {
 			n = len(rest)
 		}
-		events = append(events, d.topicEvents(rest[:n], first, previousBrokers, at, poll.At)...)
+		events = append(events, d.topicEvents(rest[:n], first, wereLive, at, poll.At)...)
 		rest = rest[n:]
 	}
 	if first {
@@ -147,7 +147,7 @@ func (d *Differ) firstPartitions(sorted []Partition) *Snapshot {
 }
 
 // topicEvents compares a polled topic with its known state.
-func (d *Differ) topicEvents(seen []Partition, first bool, previousBrokers []int32, after, at time.Time) []Event {
+func (d *Differ) topicEvents(seen []Partition, first bool, wereLive []int32, after, at time.Time) []Event {
 	name := seen[0].Topic
 	state, known := d.topics[name]
 	recreated := known && state.isRecreated(seen)
@@ -183,7 +183,7 @@ func (d *Differ) topicEvents(seen []Partition, first bool, previousBrokers []int
 			now.ELR, now.LastKnownELR = before.ELR, before.LastKnownELR
 		}
 		*stored = stateOf(now)
-		events = append(events, d.partitionEvents(before, now, previousBrokers, after, at)...)
+		events = append(events, d.partitionEvents(before, now, wereLive, after, at)...)
 	}
 	if len(added) == 0 {
 		return events
@@ -261,9 +261,9 @@ func (d *Differ) brokerEvents(were []int32, previousAddresses map[int32]string, 
 	return events
 }
 
-func (d *Differ) partitionEvents(before, now Partition, previousBrokers []int32, after, at time.Time) []Event {
+func (d *Differ) partitionEvents(before, now Partition, wereLive []int32, after, at time.Time) []Event {
 	var events []Event
-	held := election{before: before, after: now, previousBrokers: previousBrokers, areLive: d.brokers, gap: at.Sub(after)}
+	held := election{before: before, after: now, wereLive: wereLive, areLive: d.brokers, gap: at.Sub(after)}
 	held.lost = d.lastLeader(held)
 	if change := leaderChange(held); change != nil {
 		if d.watches(now.Topic) {
