@@ -50,7 +50,7 @@ func TestALargeFetchIsNotTrimmedForAFastHandler(t *testing.T) {
 		kafka.CreateTopic("t", 1)
 		kafka.ProduceRecords(tinyRecords(0)...)
 		s := new(sink)
-		kafka.Start(onT(member.Config{BufferBytes: 1 << 20}), s.handle).WaitCommitted()
+		kafka.Start(onT(member.Config{BatchWait: fullFirstBatch, BufferBytes: 1 << 20}), s.handle).WaitCommitted()
 		if sizes, _, _ := s.result(); len(sizes) != 1 {
 			t.Errorf("the calls had %v records, want one call for the one fetch", sizes)
 		}

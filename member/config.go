@@ -102,6 +102,9 @@ type Config struct {
 	// records queued for its partition, up to this limit. The default is as
 	// many as one fetch can hold (kgo.FetchMaxPartitionBytes, 1 MiB). With
 	// ByKey, a call always gets one record.
+	//
+	// A handler that wraps [Each] gets shorter calls. To find out whether it does,
+	// a partition's first call gets one record, unless BatchWait is set.
 	MaxBatch int
 
 	// BatchWait is how long to wait for a full batch, counted from when the
@@ -116,7 +119,9 @@ type Config struct {
 	// handler. A record counts as its key, value and headers, plus 200 bytes. The
 	// default is 64 MiB. Each partition gets an equal share, and can also use
 	// space that the other partitions leave free. When a partition has no space
-	// left, the member stops fetching it until its handler catches up.
+	// left, the member stops fetching it until its handler catches up. Handled
+	// records that wait for their output or an [Ack] have a separate limit; see
+	// [Ack.RaiseLimit].
 	//
 	// Fetch responses in flight need additional memory. With one broker and
 	// uncompressed records, the live heap stays below 4 × BufferBytes. Each

@@ -33,7 +33,9 @@
 //     [DeadLetterPermanent].
 //   - Ordering by key: [ByKey] handles the keys of a partition concurrently.
 //   - Batching: [Config.MaxBatch] and [Config.BatchWait] size the batches for a
-//     bulk write.
+//     bulk write, and [Sink] batches across partitions.
+//   - Work that ends later: [Defer] and [Member.Produce] hold back the commit,
+//     but not the next call.
 //
 // For exactly-once from Kafka to Kafka, see package
 // [github.com/groupkit/groupkit/member/transact].

@@ -92,7 +92,7 @@ var ErrUncommitted = consume.ErrUncommitted
 
 // ErrInterrupted is the error that a handler should return when it stops early
 // because [Interrupted] reported true. It does not count as a failure.
-var ErrInterrupted = consume.ErrInterrupted
+var ErrInterrupted = callstate.ErrInterrupted
 
 // ErrStalled means that a handler made no progress for Config.StallTimeout.
 var ErrStalled = consume.ErrStalled

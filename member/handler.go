@@ -18,8 +18,8 @@ import (
 // values are shared with the original: clone them before you overwrite them.
 //
 // Returning nil marks all records as handled, and the member then commits them.
-// If the handler produced records with [Member.Client], the commit waits until
-// the brokers have acknowledged those records.
+// The commit also waits for work that ends after the handler has returned: the
+// output of [Member.Produce] and [Member.Client], and an Ack from [Defer].
 //
 // If the handler returns an error or panics, it is called again with the
 // records that it has not marked with [Progress]; see [Config.Attempts] and
@@ -64,7 +64,12 @@ func (handle Handler) work() (consume.Work, error) {
 //     returns the error of Each, the finished records count as handled. It may
 //     wrap that error, but not join it with another.
 //   - After any other error or a panic, all records are redelivered, except those that the
-//     wrapper marked with Progress.
+//     wrapper marked with Progress. If Each got the delivered batch and failed at
+//     one record, the earlier records get one call, and that record the next.
+//   - If the call is canceled, only the records marked with Progress count.
+//
+// A wrapper therefore gets short calls, in which Each runs for about 500 ms. A
+// rebalance, pause or shutdown lets such a call finish.
 //
 // Use a loop instead of Each if handle does not finish a record, for example
 // because it only checks or buffers the record, or writes it in a transaction
@@ -110,20 +115,24 @@ func Progress(ctx context.Context, n int) {
 // handled, including those that it did not get to. The records that it marked
 // with [Progress] are committed, unless Seek was called.
 //
-// During a revocation or shutdown, Interrupted stays false in two kinds of calls,
+// During a revocation or shutdown, Interrupted stays false in three kinds of calls,
 // which get [Config.DrainTimeout] to finish:
 //
 //   - With [ByKey], a call that holds up the commit of later records. For
 //     example, if offset 6 is already handled, the call for offset 5 may
 //     finish, so that both can be committed.
 //   - With [Config.BatchWait], the call for the final, incomplete batch.
+//   - The short call of a handler that wraps [Each], also during a pause.
 func Interrupted(ctx context.Context) bool {
+	if ctx.Err() != nil {
+		return true
+	}
 	c := callstate.Of(ctx)
-	return ctx.Err() != nil || c != nil && c.Interrupted.Load()
+	return c != nil && c.ShouldStop(ctx)
 }
 
 // Untracked returns a context like ctx whose records are no handler's output:
-// commits do not wait for them, and their failure fails no call. Use it to
+// commits do not wait for them, and their failure redelivers nothing. Use it to
 // produce unrelated records with [Member.Client].
 //
 // The context of [HooksConfig.Lead] is untracked too. A context that was passed

@@ -74,9 +74,11 @@ type Member struct {
 // The client's CommittedOffsets and UncommittedOffsets do not know of the
 // member's commits; use [Member.Partitions].
 //
-// A handler can produce without waiting for the result, because the member
-// commits the handler's input only after the brokers have acknowledged its
-// output. What happens when such a write fails depends on the timing:
+// For a handler's output, prefer [Member.Produce]. A record that the client
+// produces with a running handler's context, or a context derived from it, is
+// that call's output too. The commit and the partition's next call wait until
+// the brokers have acknowledged it. What happens when such a write fails depends
+// on the timing:
 //
 //   - If it fails after the handler has returned, the member treats the call as
 //     failed, as if the handler had returned an error.
@@ -85,13 +87,36 @@ type Member struct {
 //     the handler returns nil, the input is committed without the output, and
 //     the member emits [EventProduceFailed].
 //
-// A record that is produced with a running handler's context, or a context
-// derived from it, is that call's output. Any other record counts as output of
-// every call that is running at that moment, unless its context comes from
-// [Untracked] or Lead. If such a write fails, the member retries those calls
-// one at a time, and only those attempts count toward [Config.Attempts]. Close
-// flushes all records.
+// Produce unrelated records with a context from [Untracked] or Lead. A record with
+// any other context may be the output of any call that is running at that moment,
+// so it holds back their commits. If the write fails, their records are
+// redelivered after [Config.Backoff], without using up an attempt. A write that
+// fails while the handler is running causes only one redelivery; after that,
+// the handler's result stands. Close flushes all records.
 func (m *Member) Client() *kgo.Client { return m.client }
+
+// Produce writes the output of a handler or of OnFailure with [Member.Client].
+// It does not wait for the brokers, unless the producer's buffer is full. The
+// input is committed only once all records are written. With kgo.ManualFlushing,
+// or a linger above 100 ms, the member flushes the producer after each call.
+//
+// ctx must be the context of the running call, or be derived from it. It selects
+// the input as described for [Defer]. Canceling it does not cancel the write;
+// losing the partition does. Produce copies the records, but not the bytes of
+// their keys, values and header values.
+//
+// A failed write always fails its input, as an error passed to [Ack.Done] does,
+// and the warning about deduplication at Defer applies. A record is skipped,
+// dead-lettered or moved only after its output has failed on a retry too. If the
+// output of OnFailure fails, [Skip] and [DeadLetter] become [Retry]. With
+// [Member.RunPartitions], a partition's next call waits for the output.
+//
+// Produce returns an error, and writes nothing, if it is called elsewhere, the
+// call is canceled, [Progress] has marked the input, or a record is nil. In a
+// transform of package transact, it also stops the member.
+func (m *Member) Produce(ctx context.Context, records ...*kgo.Record) error {
+	return m.consumer.Produce(ctx, records)
+}
 
 // Leading reports whether this member is the group leader; see [Hooks.Leading].
 // With KIP-848 it is always false.
@@ -134,8 +159,8 @@ func (m *Member) SetAnnounce(on bool) {
 //
 // Pause does not wait for an in-flight handler, so handlers can call it.
 // [Interrupted] becomes true for that handler, and [Each] stops after the current
-// record. Records that the handler leaves unfinished or fails on are
-// redelivered after Resume.
+// record. A handler that wraps Each finishes its short call instead. Records
+// that the handler leaves unfinished or fails on are redelivered after Resume.
 //
 // The partition stays paused across rebalances, as long as it is assigned to
 // this member again. The pause ends when the partition moves to another member,

@@ -29,9 +29,11 @@ import (
 //
 // If the Monitor returns a done function, the member calls it once, when the
 // [Outcome] of the handler call is known. If the call failed and is retried,
-// done is called just before the retry.
+// done is called just before the retry. If the handler used [Defer] or
+// [Member.Produce], the outcome is known once that work has settled, and done
+// may run on another goroutine, during a later handler call.
 //
-// The Monitor and done run on the handler's goroutine, and must not block. Each
+// Otherwise, both run on the handler's goroutine. They must not block. Each
 // Monitor gets its own copies of the records, as a [Handler] does. Panics are
 // recovered and logged.
 type Monitor func(ctx context.Context, records []*kgo.Record) (values context.Context, done func(HandlerCall))
@@ -60,11 +62,11 @@ type HandlerCall struct {
 	Attempt int
 
 	// Took is how long the handler ran. It excludes the time that the member then
-	// waited for produce acknowledgements or for OnFailure.
+	// waited for output, an [Ack] or OnFailure.
 	Took time.Duration
 
 	// Err is the error that the handler returned, or a *[PanicError] if it
-	// panicked.
+	// panicked. If it returned nil, Err is the error of its deferred work, if any.
 	Err error
 }
 

@@ -91,6 +91,13 @@ type PartitionHandler interface {
 	// A write that timed out may still have succeeded, so check the offset in the
 	// store before you repeat the write.
 	//
+	// The exception is a Handle that calls [Each] and returns its error. The records
+	// that Each has finished then count as handled, so rolling them back loses
+	// them. Use a loop inside a transaction.
+	//
+	// The next call waits for the call's output, and for its Acks from [Defer]. If
+	// those fail, the records are delivered again, although Handle returned nil.
+	//
 	// If the store rejects the fencing token, return that error. It means that
 	// the partition has a new owner, and ctx is canceled as soon as the member
 	// finds out.

@@ -187,7 +187,7 @@ func TestProgressIsCommittedBeforeTheCallReturns(t *testing.T) {
 				cluster := fakeCluster(t, 1)
 				produce(t, cluster, 1, 6)
 				release := make(chan struct{})
-				r := startRun(t, cluster, nil, handler(func() { <-release }))
+				r := startRun(t, cluster, func(cfg *member.Config) { cfg.BatchWait = fullFirstBatch }, handler(func() { <-release }))
 				committedAt(t, r, 3)
 				close(release)
 				committedAt(t, r, 6)
@@ -255,7 +255,10 @@ func TestAHandlerThatIgnoresItsContextIsAbandoned(t *testing.T) {
 		produce(t, cluster, 2, 5)
 		release := make(chan struct{})
 		cause := make(chan error, 2)
-		drain := func(cfg *member.Config) { cfg.DrainTimeout = 200 * time.Millisecond }
+		drain := func(cfg *member.Config) {
+			cfg.DrainTimeout = 200 * time.Millisecond
+			cfg.BatchWait = fullFirstBatch
+		}
 		first := startRun(t, cluster, drain, func(ctx context.Context, records []*kgo.Record) error {
 			member.Progress(ctx, 2)
 			<-ctx.Done()

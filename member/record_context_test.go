@@ -210,7 +210,7 @@ func TestOutputIsAttributedByTheRecordsContext(t *testing.T) {
 func TestPooledRecordsCanBeRetried(t *testing.T) {
 	testResults(t, 5, func(t *testing.T, kafka *membertest.Kafka) {
 		calls := 0
-		m := start(kafka, member.Config{Client: []kgo.Opt{kgo.WithPools(recordPool{})}}, func(*membertest.Member) member.Handler {
+		m := start(kafka, member.Config{BatchWait: fullFirstBatch, Client: []kgo.Opt{kgo.WithPools(recordPool{})}}, func(*membertest.Member) member.Handler {
 			return func(_ context.Context, records []*kgo.Record) error {
 				for _, r := range records {
 					r.Recycle()

@@ -27,6 +27,9 @@ func testResults(t *testing.T, records int, f func(t *testing.T, kafka *memberte
 	})
 }
 
+// fullFirstBatch is a BatchWait, with which a partition's first call is not short.
+const fullFirstBatch = time.Microsecond
+
 // start starts a member whose handler needs the member.
 func start(kafka *membertest.Kafka, cfg member.Config, handler func(*membertest.Member) member.Handler) *membertest.Member {
 	var m *membertest.Member
@@ -66,7 +69,7 @@ func TestNothingIsCommittedBeforeItsOutputIsWritten(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			testResults(t, 100, func(t *testing.T, kafka *membertest.Kafka) {
 				fault := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.NotEnoughReplicas, Count: -1})
-				m := forwarding(kafka, member.Config{StallTimeout: time.Minute}, produceWith)
+				m := forwarding(kafka, member.Config{BatchWait: fullFirstBatch, StallTimeout: time.Minute}, produceWith)
 				time.Sleep(5 * time.Minute)
 				if at := kafka.Committed("g", "t"); at[0] != 0 {
 					t.Errorf("committed %v before the output was written, want 0", at)
@@ -115,7 +118,7 @@ func TestCloseFlushesOutput(t *testing.T) {
 func TestFailedOutputFailsTheCall(t *testing.T) {
 	testResults(t, 10, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.InvalidRecord, Count: 1})
-		m := forwarding(kafka, member.Config{}, contexts["the handler's context"])
+		m := forwarding(kafka, member.Config{BatchWait: fullFirstBatch}, contexts["the handler's context"])
 		m.WaitCommitted()
 		calls := m.Calls()
 		if len(calls) != 2 {
@@ -148,7 +151,7 @@ func TestOutputThatFailsAfterTheHandlerReturnedFailsTheCall(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			testResults(t, 10, func(t *testing.T, kafka *membertest.Kafka) {
 				kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.InvalidRecord, Count: 1})
-				m := start(kafka, member.Config{}, func(m *membertest.Member) member.Handler {
+				m := start(kafka, member.Config{BatchWait: fullFirstBatch}, func(m *membertest.Member) member.Handler {
 					return func(ctx context.Context, records []*kgo.Record) error {
 						go func() {
 							for _, r := range records {
@@ -266,7 +269,7 @@ func TestAHandlerMayIgnoreFailedOutput(t *testing.T) {
 			testResults(t, 10, func(t *testing.T, kafka *membertest.Kafka) {
 				kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.InvalidRecord, Count: 1})
 				var failed atomic.Int32
-				m := start(kafka, member.Config{}, func(m *membertest.Member) member.Handler {
+				m := start(kafka, member.Config{BatchWait: fullFirstBatch}, func(m *membertest.Member) member.Handler {
 					return member.Each(func(ctx context.Context, r *kgo.Record) error {
 						if produce(ctx, m.Client(), &kgo.Record{Topic: "out", Value: r.Value}) != nil {
 							failed.Add(1) // and continue
@@ -296,7 +299,7 @@ func TestAHandlerMayIgnoreFailedOutput(t *testing.T) {
 func TestARetrySkipsRecordsWhoseOutputIsWritten(t *testing.T) {
 	testResults(t, 10, func(t *testing.T, kafka *membertest.Kafka) {
 		once := false
-		m := start(kafka, member.Config{}, func(m *membertest.Member) member.Handler {
+		m := start(kafka, member.Config{BatchWait: fullFirstBatch}, func(m *membertest.Member) member.Handler {
 			return member.Each(func(ctx context.Context, r *kgo.Record) error {
 				err := m.Client().ProduceSync(ctx, &kgo.Record{Topic: "out", Value: r.Value}).FirstErr()
 				if string(r.Value) == "6" && !once {

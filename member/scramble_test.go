@@ -155,7 +155,7 @@ func outcomeOf(t *testing.T, seed uint64, change func([]*kgo.Record)) (outcome [
 // The records of a Failure stay queued, for Resume or the next Run.
 func TestChangingAReturnedFailureChangesNoRecord(t *testing.T) {
 	testResults(t, 3, func(t *testing.T, kafka *membertest.Kafka) {
-		m, err := member.New(member.Config{Group: "g", Topics: []string{"t"}, Attempts: 1, Client: kafka.Client()})
+		m, err := member.New(member.Config{BatchWait: fullFirstBatch, Group: "g", Topics: []string{"t"}, Attempts: 1, Client: kafka.Client()})
 		if err != nil {
 			t.Fatal(err)
 		}

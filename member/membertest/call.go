@@ -10,7 +10,8 @@ import (
 	"github.com/groupkit/groupkit/member/internal/callstate"
 )
 
-// A Call describes one completed handler call.
+// A Call describes one completed handler call. A call that used [member.Defer] or
+// member.Member.Produce is complete once that work has settled.
 type Call struct {
 	// Records are the records as they were passed to the handler, without its
 	// changes.
@@ -19,11 +20,12 @@ type Call struct {
 	// Handled is the number of records that were handled, counted from the start
 	// of Records. If the handler returned nil, that is all of them. Otherwise it
 	// is the number that the handler marked with [member.Progress], or finished
-	// with [member.Each].
+	// with [member.Each]. It ends at the first record whose deferred work did
+	// not succeed.
 	Handled int
 
-	// Err is the handler's return value. After a panic, Err is nil and Panicked
-	// is true.
+	// Err is the handler's return value, or the reason why deferred work did not
+	// succeed. After a panic, Err is nil and Panicked is true.
 	Err      error
 	Panicked bool
 
@@ -35,29 +37,48 @@ type Call struct {
 // result. The handler gets copies of the records. Its context derives from ctx, and member.Interrupted is false
 // until ctx is canceled. Handle does not retry or commit, and needs neither
 // Kafka nor virtual time. A panic in the handler propagates to the caller.
+//
+// If the handler calls [member.Defer], its Acks become urgent when it returns.
+// Handle then waits until they are done, or ctx is canceled.
 func Handle(ctx context.Context, handle member.Handler, records ...*kgo.Record) Call {
-	var call Call
 	state := &callstate.Call{Records: records}
+	acks := &tracker{ctx: ctx, state: state, returned: make(chan struct{})}
+	state.Tracker = acks
 	ctx = context.WithValue(ctx, callstate.Key{}, state)
 	state.Lent = callstate.Lend(ctx, records)
-	_ = observe(handle, func(c Call) { call = c })(ctx, state.Lent.Records())
+
+	completed := make(chan Call, 1)
+	err := observe(handle, func(c Call) { completed <- c })(ctx, state.Lent.Records())
+	if err != nil {
+		acks.endFrom(state.Finished(ctx, err).Handled, err)
+	}
+	close(acks.returned)
+	stop := context.AfterFunc(ctx, func() { acks.endFrom(0, context.Cause(ctx)) })
+	defer stop()
+	call := <-completed
 	call.Records = records
 	return call
 }
 
-// observe wraps handle, and passes each completed call to see on the handler's goroutine.
+func isEach(handle member.Handler) bool { return callstate.SameCode(handle, member.Each(nil)) }
+
+// observe wraps handle, and passes each completed call to see.
 func observe(handle member.Handler, see func(Call)) member.Handler {
-	direct := callstate.SameCode(handle, member.Each(nil))
+	direct := isEach(handle)
 	return func(ctx context.Context, records []*kgo.Record) (err error) {
 		state := callstate.Of(ctx)
 		state.Direct.Store(direct)
+		pending := &pendingCall{see: see, open: 1, failedAt: len(records)}
+		state.Observer = pending.observe
 		call := Call{Records: callstate.Lend(ctx, records).Records(), Began: time.Now(), Panicked: true}
 		defer func() { // also runs after a panic, without recovering it, which preserves its stack
-			call.Took, call.Err = time.Since(call.Began), err
-			if call.Handled = len(records); err != nil || call.Panicked {
-				call.Handled = state.Finished(err).Handled
+			call.Took = time.Since(call.Began)
+			call.Err = err
+			call.Handled = len(records)
+			if err != nil || call.Panicked {
+				call.Handled = state.Finished(ctx, err).Handled
 			}
-			see(call)
+			pending.returned(call)
 		}()
 		err = handle(ctx, records)
 		call.Panicked = false

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/member"
+	"github.com/groupkit/groupkit/member/internal/callstate"
 )
 
 // A Member is a running member that records its handler calls and events. Its
@@ -40,7 +41,10 @@ type Member struct {
 // to test rebalances.
 func (k *Kafka) Start(cfg member.Config, handle member.Handler) *Member {
 	k.t.Helper()
-	return k.start(cfg, func(ctx context.Context, m *Member) error { return m.RunUntil(ctx, observe(handle, m.record)) })
+	return k.start(cfg, func(ctx context.Context, m *Member) error {
+		ctx = context.WithValue(ctx, callstate.DirectKey{}, isEach(handle))
+		return m.RunUntil(ctx, observe(handle, m.record))
+	})
 }
 
 // StartPartitions is like Start, but runs a handler per partition with

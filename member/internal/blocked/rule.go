@@ -59,6 +59,35 @@ type Call struct {
 	Reports int64 // by Progress
 }
 
+// A PendingKind says what a handled record waits for.
+type PendingKind int
+
+// The kinds of pending work.
+const (
+	PendingAck PendingKind = iota
+	PendingOutput
+	PendingUnowned
+)
+
+// Pending is the work that keeps a partition's oldest record from finishing. Err is nil if there is none.
+type Pending struct {
+	Kind   PendingKind
+	Offset int64
+	Due    time.Time // before which the wait does not count
+	Err    error
+}
+
+// rule returns how the work is reported, and after how long.
+func (p Pending) rule(limits Limits) (Blocker, time.Duration) {
+	switch p.Kind {
+	case PendingAck:
+		return ByStall, cmp.Or(limits.StallTimeout, handlerTimeout)
+	case PendingOutput:
+		return ByWrite, brokerTimeout
+	}
+	return ByWrite, announceAfter
+}
+
 // Facts is a snapshot of a partition, and the only input of the progress rule.
 type Facts struct {
 	// Conditions that have their own events, and make the member unready at once.
@@ -82,6 +111,7 @@ type Facts struct {
 	Handler Setback // At is the first failure on the oldest record that is being retried
 	Commit  Setback // At is the first failure since the last successful commit
 	Write   Setback // a write in flight; At only identifies it
+	Pending Pending
 
 	// Startup is set until a partition's own handler has started. Err is nil unless open or Start has failed.
 	Startup Setback
@@ -144,6 +174,7 @@ type Tracker struct {
 	starting streak[struct{}]
 	writing  streak[time.Time]
 	calling  streak[Call]
+	pending  streak[int64]
 	halted   streak[Blocker]
 
 	listed    Listing
@@ -172,6 +203,9 @@ func (t *Tracker) Judge(now time.Time, f Facts, limits Limits) Diagnosis {
 	starved := t.starved.observe(now, due && !f.Queued && (behind || unavailable), f.Next)
 	writing := t.writing.observe(now, f.Active && f.Write.Err != nil, f.Write.At)
 	calling := t.calling.observe(now, f.Active && !f.Call.Began.IsZero(), f.Call)
+	overdue := f.Active && f.Pending.Err != nil && !now.Before(f.Pending.Due)
+	pending := t.pending.observe(now, overdue, f.Pending.Offset)
+	pendingBlocker, pendingTimeout := f.Pending.rule(limits)
 
 	v := f.halt()
 	if t.halted.observe(now, v.Blocker != "", v.Blocker); v.Blocker != "" {
@@ -187,6 +221,8 @@ func (t *Tracker) Judge(now time.Time, f Facts, limits Limits) Diagnosis {
 		v = Diagnosis{Blocker: ByWrite, Since: t.writing.since, Err: fmt.Errorf("%w; check the destination topic's brokers", f.Write.Err)}
 	case due && f.isFailing(limits):
 		v = Diagnosis{Blocker: ByFailure, Since: f.Handler.At, Err: f.Handler.Err}
+	case overdue && pending >= pendingTimeout:
+		v = Diagnosis{Blocker: pendingBlocker, Since: t.pending.since, Err: f.Pending.Err}
 	case calling >= handlerTimeout && limits.StallTimeout == 0: // otherwise the watchdog decides
 		v = Diagnosis{Blocker: ByStall, Since: t.calling.since, Err: errors.New("a handler call has neither returned nor called Progress; set Config.StallTimeout to allow for slow calls, or to act on hung ones")}
 	case f.Active && f.Commit.Err != nil:

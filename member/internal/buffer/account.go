@@ -28,6 +28,14 @@ func (a *Account) MayResume(blocked, lastBatch bool) bool {
 	return a.bytes <= limit/2 || a.bytes <= limit && lastBatch && b.queued.Load() <= b.size+b.size/4
 }
 
+// HasTooMuchPending reports whether the partition's next call has to wait. A partition within its share never
+// does, so that one with a forgotten acknowledgement cannot stop the others.
+func (a *Account) HasTooMuchPending() bool {
+	b := a.buffer
+	limit := b.pendingLimit.Load()
+	return b.pending.Load() > limit && a.pending > limit/b.partitions.Load()
+}
+
 // An Allocation is the memory of the records that one poll returned for one partition. They share
 // it: it counts as queued until the last is handled, and as pending until the last is finished.
 type Allocation struct {

@@ -15,12 +15,16 @@ type Buffer struct {
 	pinned  atomic.Int64 // responses that queued records point into
 	wanted  atomic.Int64 // the value of queued that AwaitRoom waits for; 0 if it does not wait
 
+	partitions   atomic.Int64
+	pendingLimit atomic.Int64
+
 	room chan struct{} // capacity 1: queued has fallen to wanted
 }
 
 // New returns a buffer of the given size in bytes.
 func New(size int64) *Buffer {
 	b := &Buffer{size: size, room: make(chan struct{}, 1)}
+	b.pendingLimit.Store(size)
 	b.Divide(1)
 	return b
 }
@@ -29,7 +33,22 @@ func New(size int64) *Buffer {
 const minTrimBytes = 4 << 20
 
 // Divide sets the number of partitions that share the buffer.
-func (b *Buffer) Divide(partitions int) { b.share.Store(b.size / int64(max(1, partitions))) }
+func (b *Buffer) Divide(partitions int) {
+	n := int64(max(1, partitions))
+	b.partitions.Store(n)
+	b.share.Store(b.size / n)
+}
+
+// RaisePendingLimit allows for that many bytes of pending records, and reports whether the limit was lower.
+// It starts at the size of the buffer.
+func (b *Buffer) RaisePendingLimit(bytes int64) bool {
+	for limit := b.pendingLimit.Load(); limit < bytes; limit = b.pendingLimit.Load() {
+		if b.pendingLimit.CompareAndSwap(limit, bytes) {
+			return true
+		}
+	}
+	return false
+}
 
 // limit returns how many bytes a partition may hold before it is paused. A partition whose records
 // are blocked borrows nothing from the others.

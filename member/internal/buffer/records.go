@@ -16,8 +16,8 @@ const (
 // wireOverhead is about what a record takes in a fetch in addition to its payload.
 const wireOverhead = 16
 
-// payloadOf returns the bytes in a record's key, value and headers.
-func payloadOf(r *kgo.Record) int64 {
+// PayloadOf returns the bytes in a record's key, value and headers.
+func PayloadOf(r *kgo.Record) int64 {
 	n := len(r.Key) + len(r.Value)
 	for i := range r.Headers {
 		n += len(r.Headers[i].Key) + len(r.Headers[i].Value)
@@ -27,7 +27,7 @@ func payloadOf(r *kgo.Record) int64 {
 
 // SizeOf returns the memory that a record counts for.
 func SizeOf(r *kgo.Record) int64 {
-	return recordBytes + headerBytes*int64(len(r.Headers)) + payloadOf(r)
+	return recordBytes + headerBytes*int64(len(r.Headers)) + PayloadOf(r)
 }
 
 // WireSize estimates the uncompressed size in a fetch of records whose SizeOf adds up to size.
@@ -46,7 +46,7 @@ func PrefixOver(records []*kgo.Record, room int64) (n int, size int64) {
 func Copy(records []*kgo.Record) []*kgo.Record {
 	var payload int64
 	for _, r := range records {
-		payload += payloadOf(r)
+		payload += PayloadOf(r)
 	}
 	data := make([]byte, 0, payload)
 	clone := func(b []byte) []byte {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -14,6 +15,8 @@ import (
 var (
 	// ErrPermanent is member.ErrPermanent.
 	ErrPermanent = errors.New("permanent error")
+	// ErrInterrupted is member.ErrInterrupted.
+	ErrInterrupted = errors.New("the handler stopped early on request")
 	// ErrPanic ends a pass whose function panicked. No handler returns it.
 	ErrPanic = errors.New("panic")
 )
@@ -32,6 +35,14 @@ type Pass struct {
 	call   *Call
 	nested bool // in the function of another pass, which decides whether its record is finished
 	done   int
+	shared *sharedPass // nil if it marks or is nested
+}
+
+// A sharedPass is what the function of a pass can learn about it from its context.
+type sharedPass struct {
+	call  *Call
+	whole bool
+	done  atomic.Int64
 }
 
 // passes is what a call knows about its passes.
@@ -41,24 +52,39 @@ type passes struct {
 
 	mu       sync.Mutex
 	running  int
-	err      error // of the last pass that failed
-	finished int   // the leading records of the batch that every failed pass finished
-	single   bool  // err concerns the record after those
+	began    time.Time     // when running last became 1, unless the handler is Each itself
+	took     time.Duration // while running was above 0
+	err      error         // of the last pass that failed
+	finished int           // the leading records of the batch that every failed pass finished
+	single   bool          // err concerns the record after those
 }
 
-// passKey is the context key of the call whose pass made the context.
+// passKey is the context key of the *sharedPass.
 type passKey struct{}
+
+// passOf returns the call's pass that made ctx, or nil.
+func (c *Call) passOf(ctx context.Context) *sharedPass {
+	if pass, ok := ctx.Value(passKey{}).(*sharedPass); ok && pass.call == c {
+		return pass
+	}
+	return nil
+}
 
 // BeginPass starts a pass over records, and returns the context for its function. End must follow.
 func (c *Call) BeginPass(ctx context.Context, records []*kgo.Record) (context.Context, Pass) {
 	c.Single.Store(true)
 	c.passes.mu.Lock()
 	c.passes.running++
-	p := Pass{call: c, First: c.passes.running == 1, nested: ctx.Value(passKey{}) == c}
+	p := Pass{call: c, First: c.passes.running == 1, nested: c.passOf(ctx) != nil}
+	if p.First && !c.Direct.Load() {
+		c.passes.began = time.Now()
+	}
 	c.passes.mu.Unlock()
 	p.Whole = !p.nested && c.isDelivered(records)
-	if p.Marks = p.Whole && p.First && c.Direct.Load(); !p.Marks && !p.nested {
-		ctx = context.WithValue(ctx, passKey{}, c)
+	p.Marks = p.Whole && p.First && c.Direct.Load()
+	if !p.Marks && !p.nested {
+		p.shared = &sharedPass{call: c, whole: p.Whole}
+		ctx = context.WithValue(ctx, passKey{}, p.shared)
 	}
 	return ctx, p
 }
@@ -84,6 +110,9 @@ func (p *Pass) Step() {
 		return
 	}
 	c.passes.unmarked.Add(1)
+	if p.shared != nil {
+		p.shared.done.Add(1)
+	}
 	if p.Whole {
 		c.passes.reached.Store(int64(p.done))
 	}
@@ -94,7 +123,11 @@ func (p *Pass) End(err error) {
 	s := &p.call.passes
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.running--; err == nil || p.nested {
+	s.running--
+	if s.running == 0 && !s.began.IsZero() {
+		s.took += time.Since(s.began)
+	}
+	if err == nil || p.nested {
 		return
 	}
 	finished := 0
@@ -104,11 +137,27 @@ func (p *Pass) End(err error) {
 	if s.err == nil || finished < s.finished {
 		s.finished = finished
 	}
-	s.err, s.single = err, p.Whole && finished == s.finished
+	s.err = err
+	s.single = p.Whole && finished == s.finished
 }
 
 // Reached returns the number of records before the one that the handler is working on, as far as is known.
 func (c *Call) Reached() int { return int(max(c.Handled.Load(), c.passes.reached.Load())) }
+
+// TimeInEach returns how long a wrapped Each has run, without the wrapper's own time.
+func (c *Call) TimeInEach() time.Duration {
+	c.passes.mu.Lock()
+	defer c.passes.mu.Unlock()
+	return c.passes.took
+}
+
+// Culprit returns the index of the record at which Each failed, if Each got the delivered batch.
+func (c *Call) Culprit() (index int, found bool) {
+	s := &c.passes
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.finished, s.single && s.running == 0
+}
 
 // A Result is the progress of a call that ended before its last record.
 type Result struct {
@@ -117,9 +166,13 @@ type Result struct {
 }
 
 // Finished returns the progress of a call that returned err, which is nil after a panic. What a wrapped Each
-// has finished counts only if err is its error. Otherwise the wrapper may not have completed those records.
-func (c *Call) Finished(err error) Result {
+// has finished counts only if err is its error, and the call's context is not canceled. Otherwise the wrapper may
+// not have completed those records.
+func (c *Call) Finished(ctx context.Context, err error) Result {
 	r := Result{Handled: int(c.Handled.Load()), Single: c.Direct.Load()}
+	if c.WrapsEach() && ctx.Err() != nil {
+		return r
+	}
 	s := &c.passes
 	s.mu.Lock()
 	defer s.mu.Unlock()

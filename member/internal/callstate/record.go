@@ -27,6 +27,12 @@ func (c *recordContext) Value(key any) any {
 	return c.Context.Value(key)
 }
 
+// WithValues returns a context that is canceled with ctx, and also has the values of another. It does not
+// belong to that one's call.
+func WithValues(ctx, values context.Context) context.Context {
+	return &recordContext{ctx, context.WithoutCancel(values)}
+}
+
 // Values returns a context with the values of a single record, without its cancellation. For a batch it
 // returns context.Background.
 func Values(records []*kgo.Record) context.Context {
@@ -62,7 +68,8 @@ func Lend(ctx context.Context, records []*kgo.Record) Loan {
 		if len(r.Headers) == 0 {
 			loan[i].Headers = nil // it may have room to append
 		}
-		if headers += len(r.Headers); r.Context != nil {
+		headers += len(r.Headers)
+		if r.Context != nil {
 			contexts++
 		}
 	}
@@ -88,7 +95,8 @@ func Lend(ctx context.Context, records []*kgo.Record) Loan {
 // LendWith is Lend for a monitored call. It also returns ctx with the given values added. A single record
 // gets that same context.
 func LendWith(ctx, values context.Context, records []*kgo.Record) (context.Context, Loan) {
-	merged, loan := &recordContext{ctx, context.WithoutCancel(values)}, Lend(ctx, records)
+	merged := WithValues(ctx, values)
+	loan := Lend(ctx, records)
 	if len(loan) == 1 {
 		loan[0].Context = merged
 	}

@@ -168,7 +168,7 @@ func (co *Consumer) Lose(lost map[string][]int32) (uncommitted error) {
 	for _, p := range parts {
 		p.setPhase(released, lease.ErrLost)
 		for _, c := range p.inFlight() {
-			time.AfterFunc(co.cfg.DrainTimeout/2, c.abandon)
+			time.AfterFunc(co.cfg.DrainTimeout/2, c.releaseSlot)
 		}
 	}
 	co.fetcher.Flush()
@@ -309,22 +309,26 @@ func byTopic(parts iter.Seq[topicPartition]) map[string][]int32 {
 	return numbers
 }
 
-// complete calls report, which gives a result to the partition's ledger, with the partition's lock held. It
+// complete calls update, which gives a result to the partition's ledger, with the partition's lock held. It
 // then has the new position committed, and resumes fetching if there is room again.
-func (co *Consumer) complete(p *partition, report func()) {
+func (co *Consumer) complete(p *partition, update func()) {
 	p.mu.Lock()
-	before := p.ledger.Unfinished()
-	report()
-	if p.keys != nil && p.ledger.Unfinished() < before {
-		p.progress = time.Now()
-	}
+	update()
 	p.advanceLocked()
 	resume := p.resumeLocked()
+	reports := p.pending.takeReportsLocked()
+	notify := p.call == nil || p.call.returned.Load() // the committer polls a running call
 	p.mu.Unlock()
+
+	for _, r := range reports {
+		r.send()
+	}
 	if resume {
 		co.fetcher.Resume(p)
 	}
-	co.cfg.Commits.Notify()
+	if notify {
+		co.cfg.Commits.Notify()
+	}
 }
 
 // Committable implements commit.Config.Partitions.

@@ -153,7 +153,12 @@ func (p *partition) moveTo(offset int64) bool {
 	p.fetch.MoveTo(offset, p.gate.stopped != nil)
 	p.offsets.seek(offset)
 	p.gate.setOutOfRange(nil)
-	p.askToStopLocked()
+	for l := range p.lanesLocked() {
+		if l.call != nil {
+			l.call.Forced.Store(true)
+			l.call.askToStop()
+		}
+	}
 	p.notify()
 	return true
 }

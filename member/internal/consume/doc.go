@@ -1,23 +1,42 @@
-// Package consume polls records, queues them per partition, and calls the handler.
+// Package consume takes fetched records through the handler, to the position that may be committed.
 //
-//	poll ─► partition queue ─► worker ─► handler ─► output acknowledged ─► position ─► commit.Committer
-//	                              └─► failure: retry, retry topic, dead letter, skip, stop
+// # A record's path
 //
-// A [Consumer] owns the table of partitions, which outlives a [Run]. A partition exists
-// from its assignment until it is revoked or lost:
+//		fetch ─────────► queue ───────► call ─────────────────► completion ────────► commit
+//		fetch.Fetcher    recordQueue    lane ─► task ─► call    completion.Ledger    commit.Committer
+//
+//	 1. The fetcher passes polled records to their partition, which queues them (partition_fetch.go).
+//	 2. The partition's worker moves the records of one call to the ledger, and a lane claims them (worker.go).
+//	    With ByKey, a keyScheduler does so for each record, with several lanes.
+//	 3. A task calls the handler until the records are handled, or have used up their attempts (task.go). They
+//	    are then skipped, dead-lettered or moved to a retry topic, or something stops (task_failure.go).
+//	 4. The call reports its result to the ledger. Each acknowledgement and write is a work, which holds back its
+//	    records until it has succeeded (work.go). If it fails, they return to step 2.
+//	 5. The ledger yields the position, and the committer reads it (partition_commit.go).
+//
+// With an [OpenFunc], package lifecycle wraps step 2 in open ─► Start … Close. The path sees only a binding.
+//
+// # Partitions
+//
+// A [Consumer] owns the table of partitions, which outlives a [Run]. A partition exists from its assignment
+// until it is revoked or lost:
 //
 //	open ── Revoke ─► draining ── final commit ─► released
 //	  └───────────────── Lose ───────────────────────┘
 //
-// A position advances only past records that are handled, including their output.
-// Every call runs under the session's lease. Revocation and shutdown share one drain
-// and commit path, in drain.go.
+// Every call and acknowledgement runs under the session's lease. Revocation and shutdown share one drain and
+// commit path, in drain.go. No work outlasts its partition's worker.
 //
-// With an [OpenFunc], each partition has a handler of its own, and its worker wraps the same
-// loop in open ─► claim a token ─► Start … Close; see package lifecycle. A partition
-// has at most one handler at a time, including warm-ups.
+// # Goroutines and locks
 //
-// A Run has one goroutine that polls, one worker per partition, and a few for commits,
-// progress and stalls. With ByKey, each record in flight has another. The Consumer's lock
-// is taken before a partition's, and neither is held during an event, a callback or user code.
+// A Run has one goroutine that polls, one worker per partition, and a few for commits, flushes, progress and
+// stalls. With ByKey, each record in flight has another. The results of work arrive on kgo's goroutines and
+// the user's. Locks are taken in this order, and none is held during an event or user code:
+//
+//	refusals ─► Consumer ─► fetch.Fetcher ─► partition ─► lifecycle.Instance
+//	            Consumer ─► lifecycle.Manager ─► lifecycle.Instance
+//	                           outputHook ─► partition
+//
+// The fetcher's poll gate precedes all of them, so hold none when calling Fetcher.Seek or Flush. The locks of
+// Run, a lease and a callstate.Call are taken last. That of a monitor.Span is held without any other.
 package consume

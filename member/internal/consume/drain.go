@@ -49,7 +49,10 @@ func (co *Consumer) drain(parts []*partition, cause error) error {
 			continue
 		}
 		if p.isEvicted() || !w.endsBefore(finishing) { // an evicted handler has had its time
-			p.expire(cause)
+			pending := p.expire(cause)
+			if pending {
+				co.cfg.Logger.Warn("records whose acknowledgement or output is still pending will be redelivered", "group", co.cfg.Retry.Group, "topic", p.id.Topic, "partition", p.id.Partition)
+			}
 			late = append(late, p)
 		}
 	}
@@ -109,7 +112,7 @@ func (co *Consumer) abandon(p *partition, since time.Time) (errs []error) {
 			if asked := c.askedToStop.Load(); asked != nil {
 				since = *asked
 			}
-			c.abandon()
+			c.releaseSlot()
 		}
 		e.Err = fmt.Errorf("%s[%d] was released %s after its handler was told to stop: %w", p.id.Topic, p.id.Partition, time.Since(since).Round(time.Millisecond), ErrAbandoned)
 		co.emit(e)
@@ -133,16 +136,22 @@ func (p *partition) closeLocked() {
 			l.call.askToStop()
 		}
 	}
+	p.pending.hurryLocked()
 	p.notify()
 }
 
-// expire ends the calls in flight, and lets no other begin.
-func (p *partition) expire(cause error) {
+// expire ends the calls in flight and their pending work, and lets no other begin. It reports whether handled
+// records were waiting for such work.
+func (p *partition) expire(cause error) (pending bool) {
 	p.mu.Lock()
+	pending = p.pending.factsLocked().Err != nil
 	p.drain.expire()
+	p.pending.abortLocked(cause)
+	p.pending.expired = true
 	p.mu.Unlock()
 	p.notify()
 	p.cancelCalls(cause)
+	return pending
 }
 
 // isOwedLocked reports whether the partition is closing, and the lane's records are to be handled

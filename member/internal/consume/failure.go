@@ -39,7 +39,8 @@ const (
 type failure struct {
 	Failure
 	span   *monitor.Span
-	single bool // the function of Each failed on the first record
+	single bool  // the function of Each failed on the first record
+	work   *work // that failed, or nil if the handler did
 }
 
 func (f *failure) event(kind events.Kind, attempt int, err error) events.Event {

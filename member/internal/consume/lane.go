@@ -15,11 +15,10 @@ import (
 // A lane makes handler calls one at a time. Each partition has one. With ByKey, that lane only starts
 // others: one for each record in flight.
 //
-// The partition's lock guards all but the first three fields.
+// The partition's lock guards all but the first two fields.
 type lane struct {
 	of      *partition
 	hasSlot bool // the next call already has its slot; used only by the lane's goroutine
-	solo    bool // its last call failed on output of an unknown owner; likewise
 
 	call      *call
 	progress  time.Time // when the handler last made progress or was first needed; in the future during a backoff
@@ -64,14 +63,17 @@ func (p *partition) inFlight() (calls []*call) {
 	return calls
 }
 
-// cancelCalls cancels the calls in flight, and ends the binding.
+// cancelCalls cancels the calls in flight and their pending work, and ends the binding.
 func (p *partition) cancelCalls(cause error) {
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	p.endBindingLocked(cause)
-	p.mu.Unlock()
-	for _, c := range p.inFlight() {
-		c.end(cause)
+	for l := range p.lanesLocked() {
+		if l.call != nil {
+			l.call.end(cause)
+		}
 	}
+	p.pending.abortLocked(cause)
 }
 
 // interrupt asks the calls in flight to stop soon, unless closing the partition has decided that.
@@ -79,6 +81,7 @@ func (p *partition) interrupt() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.cancelStartLocked(lifecycle.ErrShutDown)
+	p.pending.hurryLocked()
 	for l := range p.lanesLocked() {
 		if l.call != nil && !p.drain.closing {
 			l.call.askToStop()
@@ -99,13 +102,26 @@ func (l *lane) claimLocked() {
 func (l *lane) deliver(r *Run, n int) bool {
 	defer l.unclaim()
 	p := l.of
+	t := task{run: r, lane: l}
+	var failure attemptResult
 	p.mu.Lock()
-	from, records := l.chain.Next()
+	t.from, t.records = l.chain.Next()
 	owed := l.isOwedLocked()
+	if failed := l.chain.Failed(); failed != nil && failed == l.chain.FirstHold() {
+		failure = failed.Work.takeFailureLocked()
+	}
 	p.mu.Unlock()
 
-	t := task{run: r, lane: l, from: from, records: records[:min(n, len(records))]}
-	if t.process() {
+	var complete bool
+	if failure.err != nil && !failure.interrupted {
+		l.returnSlot(r) // it backs off first
+		p.pending.sendReports()
+		complete = t.resume(failure)
+	} else {
+		t.records = t.records[:min(n, len(t.records))]
+		complete = t.process()
+	}
+	if complete {
 		return true
 	}
 	if owed || p.keys == nil {
@@ -119,10 +135,16 @@ func (l *lane) unclaim() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.keys != nil {
+		if l.chain.IsHandled(l.number) {
+			p.progress = time.Now()
+		}
 		othersWait := p.drain.closing || p.keys.alone || p.ledger.HasStaleClaims()
 		if othersWait {
 			p.notify()
 		}
+	}
+	if l.chain.Failed() != nil {
+		p.notify()
 	}
 	l.chain.Unclaim()
 	l.chain = nil
@@ -172,9 +194,15 @@ func (l *lane) begin(c *call, current *lease.Lease) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c.owed = l.isOwedLocked() && r.ctx.Err() == nil
-	if !p.mayHandleLocked() || l.taken != p.seeks.count || (p.drain.closing || r.isHalted()) && !c.owed {
+	ending := p.drain.closing || r.isHalted()
+	if ending && !c.owed {
 		return false
 	}
+	superseded := l.taken != p.seeks.count || l.chain.Failed() != nil
+	if superseded || !p.mayHandleLocked() {
+		return false
+	}
+	c.chain = l.chain
 	c.Context, c.cancel = context.WithCancelCause(r.ctx)
 	c.handle = r.handle
 	if p.binding.handle != nil {
@@ -191,8 +219,10 @@ func (l *lane) finish(c *call) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	l.call = nil
+	c.returned.Store(true) // also if user code has exited the goroutine
+	c.over = true
 	l.progressLocked()
-	c.cancel(nil)
+	c.cancelAfterWritesLocked()
 	if c.evicted {
 		p.gate.evictedReturned()
 		p.notify()
@@ -219,6 +249,14 @@ func (l *lane) waitingLocked() (records []*kgo.Record) {
 		return nil
 	}
 	return p.queue.oldest().records
+}
+
+// waitsForPendingLocked reports whether only pending work keeps the lane from its next call.
+func (l *lane) waitsForPendingLocked() bool {
+	if l.call != nil {
+		return l.call.awaitsOnlyAcksLocked()
+	}
+	return l == &l.of.lane && l.chain == nil && l.waits == nil && l.of.pending.awaited
 }
 
 // progressLocked records that a call starts or returns. That is not progress while a write is unacknowledged.

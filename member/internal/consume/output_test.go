@@ -2,9 +2,6 @@ package consume
 
 import (
 	"context"
-	"errors"
-	"maps"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -15,7 +12,6 @@ import (
 	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/lease"
-	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // produce does what kgo does for a record whose write ends with err after a delay.
@@ -81,7 +77,7 @@ func TestThePositionStopsAtFailedOutput(t *testing.T) {
 		"a wrapped Each":       {context: context.WithoutCancel, wrapped: true, want: -1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withConsumer(t, Options{Attempts: 2, Backoff: func(int) time.Duration { return time.Hour }}, func(t *testing.T, f *fixture) {
+			withConsumer(t, Options{Attempts: 2, BatchWait: time.Millisecond, Backoff: func(int) time.Duration { return time.Hour }}, func(t *testing.T, f *fixture) {
 				work := each(func(ctx context.Context, r *kgo.Record) error {
 					f.produce(c.context(ctx), time.Duration(2-r.Offset)*time.Second, []error{nil, errDown}[r.Offset])
 					return nil
@@ -112,43 +108,42 @@ func TestAHealthyUnrelatedProducerDelaysCommitsOnlyByItsLatency(t *testing.T) {
 	})
 }
 
-// Four busy partitions produce without a context, and the output of one record always fails.
-func TestOnlyTheOwnerOfFailedOutputUsesUpItsAttempts(t *testing.T) {
+// Busy partitions produce without a context, and the output of one record fails for a while. With one attempt,
+// a counted failure would skip a record.
+func TestUnownedOutputUsesNoAttemptAndIsNeverLost(t *testing.T) {
 	for name, configure := range map[string]func(*Options){
 		"Each":          func(*Options) {},
-		"one attempt":   func(o *Options) { o.Attempts = 1 },
 		"small batches": func(o *Options) { o.MaxBatch = 3 },
 		"two slots":     func(o *Options) { o.Concurrency = 2 },
 		"ByKey":         func(o *Options) { o.ByKey, o.Concurrency, o.MaxAhead = true, 8, 100 },
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := skipping()
+			o.Attempts = 1
 			configure(&o)
 			withConsumer(t, o, func(t *testing.T, f *fixture) {
 				for n := range int32(4) {
 					f.assign(n+1, 200)
 				}
-				var poisoned atomic.Int64
+				var healed atomic.Bool
 				f.run(t, t.Context(), each(func(ctx context.Context, r *kgo.Record) error {
 					time.Sleep(10 * time.Millisecond)
 					var err error
-					if partitionOf(ctx) == 1 && r.Offset == 7 {
+					if partitionOf(ctx) == 1 && r.Offset == 7 && !healed.Load() {
 						err = errDown
-						poisoned.Add(1)
 					}
-					var child sync.WaitGroup
-					child.Go(func() { f.produce(context.Background(), 25*time.Millisecond, err) })
-					child.Wait()
-					time.Sleep(time.Millisecond)
+					f.produce(context.Background(), 25*time.Millisecond, err)
 					return nil
 				}))
-				time.Sleep(time.Minute)
-				if got, want := f.skipped(), map[int32]int64{1: 7}; !maps.Equal(got, want) || len(f.eventsOf(events.Skipped)) != 1 {
-					t.Errorf("got skipped offsets %v after %d tries, want only %v", got, poisoned.Load(), want)
+				time.Sleep(10 * time.Second)
+				if got := f.sorted()[1].Offsets().Position.Offset; got > 7 {
+					t.Errorf("got position %d while the output of offset 7 fails, want at most 7", got)
 				}
+				healed.Store(true)
+				time.Sleep(time.Minute)
 				for _, p := range f.sorted()[1:] {
-					if got := p.Offsets().Position.Offset; got != 200 {
-						t.Errorf("partition %d: got position %d, want 200", p.id.Partition, got)
+					if got := p.Offsets().Position.Offset; got != 200 || len(f.skipped()) > 0 {
+						t.Errorf("partition %d: got position %d and the skipped offsets %v, want 200 and none", p.id.Partition, got, f.skipped())
 					}
 				}
 			})
@@ -156,122 +151,33 @@ func TestOnlyTheOwnerOfFailedOutputUsesUpItsAttempts(t *testing.T) {
 	}
 }
 
-// Partition 0 hangs, and so is a suspect whenever the output of partition 1 fails.
-func TestAHungCallHoldsUpOthersOnceAndNothingIsSkippedForIt(t *testing.T) {
-	o := skipping()
-	o.StallTimeout = 10 * time.Second
-	withConsumer(t, o, func(t *testing.T, f *fixture) {
-		release := make(chan struct{})
-		f.run(t, t.Context(), Work{Handle: func(ctx context.Context, _ []*kgo.Record) error {
-			switch partitionOf(ctx) {
-			case 0:
-				<-release
-			case 1:
-				f.produce(context.Background(), time.Second, errDown)
-			}
-			return nil
-		}})
-		synctest.Wait()
-		f.assign(1, 1)
-		time.Sleep(2 * time.Second)
-		healthy := f.assign(2, 1)
-		time.Sleep(o.StallTimeout + turnInterval)
-		if got := healthy.Offsets().Position.Offset; got != 1 {
-			t.Errorf("got position %d in the healthy partition after StallTimeout, want 1", got)
-		}
-		time.Sleep(time.Minute)
-		for _, e := range f.eventsOf(events.HandlerFailed) {
-			if e.Attempt != 0 || !errors.Is(e.Err, errDown) {
-				t.Fatalf("got attempt %d with %v, want an attempt that does not count", e.Attempt, e.Err)
-			}
-		}
-		close(release)
-		time.Sleep(time.Minute)
-		if got, want := f.skipped(), map[int32]int64{1: 0}; !maps.Equal(got, want) {
-			t.Errorf("got skipped offsets %v once the handler has returned, want %v", got, want)
-		}
-	})
-}
-
-func TestARevocationDoesNotWaitForATurn(t *testing.T) {
-	withConsumer(t, skipping(), func(t *testing.T, f *fixture) {
-		f.run(t, t.Context(), Work{Handle: func(ctx context.Context, records []*kgo.Record) error {
-			if len(records) == 2 {
-				xsync.Sleep(ctx, 30*time.Second)
-			} else {
-				f.produce(context.Background(), time.Second, errDown)
-			}
-			return nil
-		}})
-		synctest.Wait()
-		suspect := f.assign(1, 1)
-		time.Sleep(2 * time.Second)
-		suspect.setPhase(draining, nil)
-		healthy := f.assign(2, 3)
-		time.Sleep(time.Millisecond)
-		if !xsync.Closed(suspect.worker().done) || len(healthy.inFlight()) != 1 {
-			t.Error("the revoked partition still waits for its turn, or holds up the next; want neither")
-		}
-		time.Sleep(time.Second)
-	})
-}
-
-// Twelve partitions keep failing, so that a solo call is always waiting.
-func TestSoloCallsLeaveHalfOfTheTimeToOthers(t *testing.T) {
-	o := skipping()
-	o.Attempts, o.MaxBatch = 1000, 1
-	withConsumer(t, o, func(t *testing.T, f *fixture) {
-		for n := range int32(12) {
-			f.assign(n+1, 1)
-		}
-		healthy := f.assign(13, 1200)
-		f.run(t, t.Context(), each(func(ctx context.Context, _ *kgo.Record) error {
-			if partitionOf(ctx) == 13 {
-				time.Sleep(100 * time.Millisecond)
-			} else if partitionOf(ctx) > 0 && xsync.Sleep(ctx, 2*time.Second) {
-				f.produce(context.Background(), 10*time.Millisecond, errDown)
-			}
-			return nil
-		}))
-		time.Sleep(2 * time.Minute)
-		if got, failures := healthy.Offsets().Position.Offset, len(f.eventsOf(events.HandlerFailed)); got < 480 || failures < 24 {
-			t.Errorf("got %d healthy records of 1,200 and %d failed calls of 60, want about half of each", got, failures)
-		}
-	})
-}
-
-// With one attempt, a counted failure would skip a record.
-func TestAFailureThatMayNotBeTheCallsOwnIsRetried(t *testing.T) {
+func TestUnownedOutputThatFailsEarlyIsRedeliveredOnce(t *testing.T) {
 	for name, c := range map[string]struct {
-		partitions int32
-		fails      time.Duration // after it was produced; the calls return after a second
-		calls      int64
+		fails   time.Duration // after it was produced; the calls return after a second
+		calls   int64
+		dropped bool
 	}{
-		"after the only call":  {1, 2 * time.Second, 2},
-		"during the only call": {1, time.Millisecond, 1},
-		"during one of two":    {2, time.Millisecond, 4},
+		"after the call":  {2 * time.Second, 4, false},
+		"during the call": {time.Millisecond, 2, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := skipping()
-			o.Attempts = 1
+			o.Attempts, o.BatchWait = 1, time.Millisecond
 			withConsumer(t, o, func(t *testing.T, f *fixture) {
-				if c.partitions == 2 {
-					f.assign(1, 2)
-				}
 				var calls atomic.Int64
 				f.run(t, t.Context(), Work{Handle: func(context.Context, []*kgo.Record) error {
-					calls.Add(1)
+					if calls.Add(1) <= 3 {
+						f.produce(context.Background(), c.fails, errDown)
+					}
 					time.Sleep(time.Second)
 					return nil
 				}})
-				synctest.Wait()
-				f.produce(context.Background(), c.fails, errDown)
 				time.Sleep(time.Minute)
 				if calls.Load() != c.calls || len(f.skipped()) > 0 || f.p.Offsets().Position.Offset != 2 {
 					t.Errorf("got %d calls, the skipped offsets %v and %+v; want %d, none and position 2", calls.Load(), f.skipped(), f.p.Offsets(), c.calls)
 				}
-				if got, want := len(f.eventsOf(events.ProduceFailed)) > 0, c.calls == 1; got != want {
-					t.Errorf("got a report of lost output %t, want %t", got, want)
+				if got := len(f.eventsOf(events.ProduceFailed)) > 0; got != c.dropped {
+					t.Errorf("got a report of lost output %t, want %t", got, c.dropped)
 				}
 			})
 		})
@@ -315,30 +221,6 @@ func TestTheContextOfAnEndedCallStopsWritesOnceItsPartitionIsLost(t *testing.T) 
 			if f.cfg.Hooks.outputs.OnProduceRecordBuffered(r); (r.Context.Err() != nil) != lost {
 				t.Errorf("lost %t: got the context error %v, want one only after the loss", lost, r.Context.Err())
 			}
-		}
-	})
-}
-
-// Brokers reject a producer batch as a whole, so the output of a solo call must not share one.
-func TestASoloCallsOutputIsWrittenAlone(t *testing.T) {
-	withConsumer(t, skipping(), func(t *testing.T, f *fixture) {
-		f.assign(1, 2)
-		var writing, solo atomic.Int64
-		f.run(t, t.Context(), Work{Handle: func(ctx context.Context, _ []*kgo.Record) error {
-			time.Sleep(10 * time.Millisecond)
-			alone := ctx.Value(callstate.CallKey{}).(*call).solo
-			if others := writing.Add(1) - 1; alone {
-				if solo.Add(1); others > 0 {
-					t.Errorf("got a solo call with %d writes of others in flight, want none", others)
-				}
-			}
-			time.AfterFunc(time.Second-time.Millisecond, func() { writing.Add(-1) })
-			f.produce(context.Background(), time.Second, errDown)
-			time.Sleep(10 * time.Millisecond)
-			return nil
-		}})
-		if time.Sleep(time.Minute); solo.Load() < 4 {
-			t.Errorf("got %d solo calls, want two or more for each partition", solo.Load())
 		}
 	})
 }

@@ -2,7 +2,6 @@ package consume
 
 import (
 	"sync"
-	"sync/atomic"
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/buffer"
@@ -16,7 +15,7 @@ import (
 
 type topicPartition = kgox.TopicPartition
 
-type chain = completion.Chain[completion.Work]
+type chain = completion.Chain[*work]
 
 // A phase is a partition's stage between its assignment and its release.
 type phase int
@@ -42,9 +41,6 @@ type partition struct {
 	wake chan struct{} // capacity 1: the worker has something to check
 	over chan struct{} // closed when the phase is no longer open
 
-	called, each atomic.Bool // whether the handler was called, and used Each
-	transacted   atomic.Bool // see callstate.Call.Transacted
-
 	mu    sync.Mutex
 	phase phase
 	last  *worker // nil before the first
@@ -55,7 +51,9 @@ type partition struct {
 
 	// These parts have no lock of their own, and change only through their methods.
 	queue   recordQueue
-	ledger  completion.Ledger[completion.Work]
+	ledger  completion.Ledger[*work]
+	pending pendingState
+	sizer   callSizer
 	keys    *keyScheduler // nil without ByKey
 	fetch   fetch.Cursor
 	offsets offsetTracker
@@ -74,6 +72,7 @@ func newPartition(id topicPartition, memory buffer.Account) *partition {
 		queue: recordQueue{memory: memory}, fetch: fetch.NewCursor(), offsets: newOffsetTracker(), drain: newDrainStatus(), seeks: newSeekState(),
 	}
 	p.lane.of = p
+	p.pending.of = p
 	return p
 }
 
@@ -135,6 +134,7 @@ func (p *partition) setPhase(to phase, cause error) {
 	p.drain.expire()
 	p.notify()
 	p.dropLocked(cause)
+	p.pending.abortLocked(cause)
 	p.endBindingLocked(cause)
 	for l := range p.lanesLocked() {
 		if l.call != nil {

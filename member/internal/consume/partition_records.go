@@ -82,6 +82,7 @@ func (p *partition) passLocked(next kgo.EpochOffset) {
 func (p *partition) dropLocked(cause error) {
 	p.queue.clear()
 	p.ledger.Reset(cause)
+	p.pending.hurryLocked()
 }
 
 // hasRecordsLocked reports whether a polled record is unfinished.
@@ -126,9 +127,13 @@ func (p *partition) nextLocked(limits batching) int {
 			return 0
 		}
 		_, records := ready.Next()
-		return len(records)
+		return limits.limit(len(records))
 	}
 	if p.queue.isEmpty() {
+		return 0
+	}
+	if p.pending.blocksLocked() {
+		p.pending.awaitLocked()
 		return 0
 	}
 	n, full := p.queue.measure(limits)
@@ -190,8 +195,8 @@ func (p *partition) untilDue() (due <-chan time.Time, over func()) {
 // positionLocked returns the position, including the progress of calls in flight.
 func (p *partition) positionLocked() kgo.EpochOffset {
 	for l := range p.lanesLocked() {
-		if c := l.call; c != nil && !c.counted {
-			l.chain.Handle(c.from + c.acknowledged())
+		if c := l.call; c != nil {
+			c.markLocked()
 		}
 	}
 	p.advanceLocked()

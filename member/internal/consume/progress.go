@@ -29,6 +29,7 @@ type handlerFailure struct {
 	chain  *chain
 	number int64     // in the ledger
 	single bool      // the function of Each failed on it
+	late   bool      // it was handled, and then its work failed
 	last   time.Time // the partition's latest failure, also of another key
 }
 
@@ -46,6 +47,7 @@ func (p *partition) judgeLocked(now time.Time, f blocked.Facts, limits blocked.L
 	f.Next, f.End, f.Queued = p.fetch.Next(), p.fetch.End(), p.hasRecordsLocked()
 	f.Handler, f.Commit = w.failure.Setback, w.commitFailure
 	f.LastFailure = w.failure.last
+	f.Pending = p.pending.factsLocked()
 	if p.isStartingLocked() {
 		s := p.starting.State()
 		f.Startup = s.Setback
@@ -55,6 +57,9 @@ func (p *partition) judgeLocked(now time.Time, f blocked.Facts, limits blocked.L
 		}
 	}
 	for l := range p.lanesLocked() {
+		if l.waitsForPendingLocked() {
+			continue
+		}
 		if l.stalled != nil && f.Stalled.Err == nil {
 			f.Stalled, f.StallWrite = blocked.Setback{Err: l.stalled, At: l.progress}, !errors.Is(l.stalled, ErrStalled)
 		}
@@ -113,6 +118,7 @@ func (l *lane) noteRetry(number int64, f *failure) {
 	known.last = time.Now()
 	if offset == known.offset {
 		known.single = f.single
+		known.late = f.work != nil
 		known.Err = fmt.Errorf("the handler fails at offset %d: %w", offset, f.Err)
 	}
 }
@@ -121,7 +127,11 @@ func (l *lane) noteRetry(number int64, f *failure) {
 func (p *partition) isFailingLocked() bool {
 	p.positionLocked()
 	switch f := &p.watched.failure; {
-	case f.Err == nil || f.chain.IsHandled(f.number):
+	case f.Err == nil:
+		return false
+	case f.late:
+		return !f.chain.IsFinished(f.number)
+	case f.chain.IsHandled(f.number):
 		return false
 	case f.single && p.call != nil: // inside a wrapper, Each passes the record long before the position does
 		next, _ := p.call.remaining()

@@ -1,6 +1,7 @@
 package consume
 
 import (
+	"math"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -24,13 +25,6 @@ type batch struct {
 	queued  time.Time
 	wire    int64      // the approximate uncompressed size of its records in the fetch
 	keys    []orderKey // of the leading records, with Config.OrderKey; only the oldest batch has any
-}
-
-// batching says how many queued records make one handler call.
-type batching struct {
-	records int           // at most; if 0, bytes is the limit
-	bytes   int64         // at most, as sent without compression, unless one poll returned more
-	wait    time.Duration // for a full batch, from when the oldest record was queued
 }
 
 func (q *recordQueue) isEmpty() bool { return len(q.batches) == 0 }
@@ -101,8 +95,8 @@ func (q *recordQueue) measure(limits batching) (n int, full bool) {
 			}
 		}
 		n += len(b.records)
-		if limits.records > 0 && n >= limits.records {
-			return limits.records, true
+		if most := limits.limit(math.MaxInt); n >= most {
+			return most, true
 		}
 	}
 	return n, limits.records == 0 && bytes >= limits.bytes

@@ -2,6 +2,7 @@ package consume
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -20,14 +21,20 @@ type task struct {
 	records []*kgo.Record // those that are left
 	span    *monitor.Span
 
-	batch     *batchDecision // for the failed batch that the record came from, or nil
-	attempts  int            // failed calls for the first record
-	uncounted int            // likewise, but not through its fault
+	isolated     bool           // its calls last until their work has settled, so that a failure is these records' own
+	batch        *batchDecision // for the failed batch that the record came from, or nil
+	failureCount                // of the first record
+}
+
+// A failureCount counts the failed calls for a record.
+type failureCount struct {
+	attempts  int
+	uncounted int // not through its fault
 }
 
 // part returns a task for the first n records.
 func (t *task) part(n int) *task {
-	return &task{run: t.run, lane: t.lane, from: t.from, records: t.records[:n]}
+	return &task{run: t.run, lane: t.lane, from: t.from, records: t.records[:n], isolated: t.isolated}
 }
 
 // pass continues after the first n records.
@@ -37,13 +44,44 @@ func (t *task) pass(n int) {
 	}
 	t.from += int64(n)
 	t.records = t.records[n:]
-	t.attempts, t.uncounted = 0, 0
+	t.failureCount = failureCount{}
 }
 
 // process returns false if it stopped early, and the worker should wait to be woken.
 func (t *task) process() bool {
-	t.span = t.run.cfg.Monitors.NewSpan(t.lane.of.each.Load())
+	t.span = t.newSpan()
 	defer t.span.Close()
+	return t.attemptAll()
+}
+
+// resume is like process, for the records of work that has failed after its call.
+func (t *task) resume(result attemptResult) bool {
+	t.span = t.newSpan()
+	defer t.span.Close()
+	result.monitors.Resume(t.span, result.err)
+	w := result.failed
+	if result.handled == 0 {
+		t.failureCount = w.call.before
+	}
+	if w.kind == explicitOutput {
+		// Brokers reject a producer batch as a whole, so a later record's output may be the cause.
+		t.isolated = true
+		result.blameless = t.attempts+1 >= t.run.cfg.Attempts
+	}
+	return t.fail(result) && t.attemptAll()
+}
+
+func (t *task) newSpan() *monitor.Span {
+	if t.run.cfg.Monitors == nil {
+		return nil
+	}
+	p := t.lane.of
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return t.run.cfg.Monitors.NewSpan(p.sizer.each)
+}
+
+func (t *task) attemptAll() bool {
 	for len(t.records) > 0 {
 		end := t.records[len(t.records)-1].Offset + 1
 		result := t.attempt()
@@ -74,50 +112,56 @@ type attemptResult struct {
 	single      bool // err concerns only the first remaining record
 	blameless   bool // err is not the records' fault, or that of output that may not be this call's
 	interrupted bool // the call was cut short or not made, through no fault of the handler
+
+	located bool // a wrapped Each failed at one record, and the wrapper finished none
+	culprit int  // that record's index among the remaining ones
+
+	failed   *work            // the source of err, or nil if user code returned it
+	monitors *monitor.Pending // the report of its call, or nil
+	dropped  error            // a failed write that was left to user code
 }
 
 // attempt calls the handler once.
 func (t *task) attempt() attemptResult {
-	r, l := t.run, t.lane
-	kind := userCall
-	if l.solo {
-		kind = soloCall
-	}
-	c := t.beginCall(t.records, kind)
+	c := t.beginCall(t.records, handlerCall)
 	if c == nil {
 		return attemptResult{interrupted: true}
 	}
 	defer c.finish()
 
 	c.span = t.span
-	returned := c.invoke()
-	n, dropped, err := r.settle(c, returned)
-	unowned, _ := errors.AsType[*unownedError](err)
-	l.solo = unowned != nil && returned == nil
-	p := l.of
-	p.called.Store(true)
-	p.each.Store(c.Single.Load())
-	p.transacted.Store(c.Transacted.Load())
-	t.span.Settled(&c.Call, n, err)
-	r.consumer.complete(p, func() {
-		c.counted = true
-		l.chain.Handle(c.from + int64(n))
-	})
-	if dropped != nil && n > 0 {
-		t.emit(events.Event{Kind: events.ProduceFailed, Offset: t.records[0].Offset, Records: n, Err: dropped})
+	result := c.settle(c.invoke())
+	t.span.Settled(&c.Call, result.handled, result.err)
+	result.monitors.Resume(t.span, result.err)
+	t.warnOfDroppedOutput(result)
+	if result.err == nil {
+		return result
 	}
 
-	// Output that failed after the handler returned may belong to any record.
-	result := attemptResult{handled: n, err: err, single: c.result.Single && n == c.result.Handled, blameless: l.solo && (!c.solo || unowned.ambiguous)}
-	result.blameless = result.blameless || callstate.IsBlameless(err)
-	if err != nil && (c.Interrupted.Load() && errors.Is(err, ErrInterrupted) || c.Err() != nil) {
-		if result.interrupted = n < len(t.records); !result.interrupted {
-			result.err = nil
-		} else if r.parent.Err() != nil && !errors.Is(err, ErrInterrupted) {
-			r.interrupted.Add(1)
+	stopped := c.Interrupted.Load() && errors.Is(result.err, callstate.ErrInterrupted)
+	switch {
+	case !stopped && c.Err() == nil:
+		index, found := c.Culprit()
+		result.culprit = index - result.handled
+		result.located = found && result.culprit >= 0 && !result.single && result.failed == nil
+	case result.handled == len(t.records):
+		result.err = nil
+	default:
+		result.interrupted = true
+		if t.run.parent.Err() != nil && !errors.Is(result.err, callstate.ErrInterrupted) {
+			t.run.interrupted.Add(1)
 		}
 	}
 	return result
+}
+
+// warnOfDroppedOutput reports records that count as handled although a write has failed.
+func (t *task) warnOfDroppedOutput(result attemptResult) {
+	if result.dropped == nil || result.handled == 0 {
+		return
+	}
+	err := fmt.Errorf("%w; use Member.Produce if a failed write must fail its input", result.dropped)
+	t.emit(events.Event{Kind: events.ProduceFailed, Offset: t.records[0].Offset, Records: result.handled, Err: err})
 }
 
 // beginCall takes a slot and starts a call for the leading records, or returns nil if none may start.
@@ -126,15 +170,17 @@ func (t *task) beginCall(records []*kgo.Record, kind callKind) *call {
 	if !l.takeSlot(r) {
 		return nil
 	}
-	c := &call{Call: callstate.Call{Records: records, Panicked: r.cfg.Panicked}, run: r, lane: l, from: t.from, solo: kind == soloCall}
-	if kind != memberCall {
-		r.awaitTurn(c)
+	c := &call{
+		Call: callstate.Call{Records: records, Stateful: r.open != nil, Panicked: r.cfg.Panicked},
+		kind: kind, run: r, lane: l, from: t.from, before: t.failureCount, isolated: t.isolated || kind == onFailureCall,
 	}
 	current, suspended := r.cfg.Session.Lease()
 	if suspended != nil || !l.begin(c, current) {
-		r.cfg.Hooks.outputs.running.leave(c)
 		r.slots.give()
 		return nil
+	}
+	if kind != writeCall {
+		r.cfg.Hooks.outputs.enter(c)
 	}
 	// Either may have happened just before the call became visible.
 	if r.isHalted() && !c.owed {
@@ -149,15 +195,16 @@ func (t *task) beginCall(records []*kgo.Record, kind callKind) *call {
 // fail counts a failed call, and then waits for the next attempt or decides what becomes of the records. Its
 // result is that of process.
 func (t *task) fail(result attemptResult) bool {
+	moved := t.lane.wasMoved()
+	if result.located && len(t.records) > 1 && !result.blameless && !moved {
+		return t.split(result)
+	}
 	number := 0 // of the attempt, if it counts
 	if !result.blameless {
 		t.attempts++
 		number = t.attempts
 	}
-	id := t.lane.of.id
-	f := &failure{span: t.span, single: result.single}
-	f.Failure = Failure{Topic: id.Topic, Partition: id.Partition, Records: t.records, Attempts: t.attempts, Err: result.err}
-	moved := t.lane.wasMoved()
+	f := t.newFailure(result)
 	if result.single && !moved {
 		f.Records = t.records[:1]
 	}
@@ -177,9 +224,45 @@ func (t *task) fail(result attemptResult) bool {
 	return t.decide(f)
 }
 
+func (t *task) newFailure(result attemptResult) *failure {
+	id := t.lane.of.id
+	return &failure{
+		Failure: Failure{Topic: id.Topic, Partition: id.Partition, Records: t.records, Attempts: t.attempts, Err: result.err},
+		span:    t.span, single: result.single, work: result.failed,
+	}
+}
+
+// split redelivers the records before the one at which a wrapped Each failed, and then that record alone, so
+// that it gets the blame. Its result is that of process.
+func (t *task) split(result attemptResult) bool {
+	f := t.newFailure(result)
+	f.decided(monitor.Retried)
+	f.Records = t.records[result.culprit:][:1]
+	t.emit(f.event(events.HandlerFailed, 1, f.Err))
+
+	if !t.part(result.culprit).process() {
+		return false
+	}
+	t.pass(result.culprit)
+
+	alone := t.part(1)
+	alone.attempts = min(1, t.run.cfg.Attempts-1)
+	f.Attempts = 1
+	if !isPermanent(f.Err) && !t.backOff(f) {
+		return false
+	}
+	if !alone.process() {
+		return false
+	}
+	t.pass(1)
+	return true
+}
+
 // backOff waits before the next attempt, and returns false if there is to be none. The wait is not a stall.
 func (t *task) backOff(f *failure) bool {
-	t.lane.noteRetry(t.from, f)
+	if f.work == nil || f.work.kind != unownedOutput { // which has a diagnosis of its own
+		t.lane.noteRetry(t.from, f)
+	}
 	delay := t.run.cfg.Backoff(f.Attempts)
 	t.lane.countFrom(time.Now().Add(delay))
 	return t.sleep(delay)

@@ -104,6 +104,7 @@ func (t *task) isolate(f *failure, batch *batchDecision) bool {
 	f.decided(monitor.Retried)
 	for range f.Records {
 		alone := t.part(1)
+		alone.isolated = true
 		alone.batch = batch
 		if !alone.process() {
 			return false
@@ -115,7 +116,7 @@ func (t *task) isolate(f *failure, batch *batchDecision) bool {
 
 // askOnFailure calls OnFailure in a slot. ok is false if the call was interrupted or not made.
 func (t *task) askOnFailure(f *failure) (decision Decision, ok bool) {
-	c := t.beginCall(f.Records, userCall)
+	c := t.beginCall(f.Records, onFailureCall)
 	if c == nil {
 		return 0, false
 	}
@@ -129,12 +130,19 @@ func (t *task) askOnFailure(f *failure) (decision Decision, ok bool) {
 		f.Err = errors.Join(f.Err, err)
 	}
 
-	if _, _, err = t.run.settle(c, nil); err == nil {
+	result := c.settle(nil)
+	t.warnOfDroppedOutput(result)
+	if decision != Skip { // only a skipped record depends on the unowned output of OnFailure
+		t.run.consumer.complete(t.lane.of, func() { c.chain.Withdraw(t.from) })
+	}
+	if result.failed == nil {
 		return decision, !t.lane.wasMoved()
 	}
-	if decision == Skip { // OnFailure may have tried to save the records itself
+	// OnFailure may have tried to save the records itself.
+	mustWrite := decision == DeadLetter && result.failed.kind == explicitOutput
+	if decision == Skip || mustWrite {
 		decision = Retry
-		f.Err = errors.Join(f.Err, err)
+		f.Err = errors.Join(f.Err, result.err)
 		t.emit(f.event(events.HandlerFailed, f.Attempts, f.Err))
 	}
 	return decision, c.Err() == nil && !t.lane.wasMoved()
@@ -218,7 +226,7 @@ func (t *task) writeDeadLetters(original *failure) (_ Decision, f *failure, ok b
 
 // write makes one write attempt in a Concurrency slot.
 func (t *task) write(f *failure, write func(context.Context, retry.Write) error) error {
-	c := t.beginCall(f.Records, memberCall)
+	c := t.beginCall(f.Records, writeCall)
 	if c == nil {
 		return retry.ErrInterrupted
 	}

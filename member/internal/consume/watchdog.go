@@ -15,7 +15,6 @@ var ErrStalled = lifecycle.ErrStalled
 var (
 	errPredecessor = fmt.Errorf("an abandoned handler of the partition has not returned: %w", ErrStalled)
 	errNoSlot      = fmt.Errorf("all Concurrency slots are in use: %w", ErrStalled)
-	errNoTurn      = fmt.Errorf("calls run one at a time, to find the owner of failed output: %w", ErrStalled)
 )
 
 // watchStalls detects stalled handlers until the run ends.
@@ -146,7 +145,9 @@ func (p *partition) isEvicted() bool {
 func (l *lane) lastProgress(now time.Time, suspended bool) time.Time {
 	l.of.mu.Lock()
 	defer l.of.mu.Unlock()
-	if c := l.call; c != nil {
+	if l.waitsForPendingLocked() {
+		l.progress = now // the progress rule judges that wait
+	} else if c := l.call; c != nil {
 		if seen := c.Reports(); seen != c.seen {
 			c.seen, l.progress = seen, now
 		}
@@ -170,7 +171,7 @@ func (l *lane) checkStall(now time.Time, timeout time.Duration, latest time.Time
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c, since := l.call, l.progress
-	if (l.waits == errNoSlot || l.waits == errNoTurn) && latest.After(since) {
+	if l.waits == errNoSlot && latest.After(since) {
 		since = latest
 	}
 	waiting := l.waitingLocked()

@@ -5,6 +5,6 @@
 // ended exactly once, with its outcome. A nil *Span does nothing, so a member without
 // monitors pays nothing.
 //
-// A Span belongs to one worker goroutine. Only [Span.Handle] may be called from
-// others, and it reports nothing once the handler has returned.
+// A Span belongs to one worker goroutine. Only [Span.Handle] and [Span.Defer] may be called from
+// others, and they do nothing once the handler has returned. A [Pending] is safe for concurrent use.
 package monitor

@@ -66,7 +66,13 @@ type Span struct {
 	mu      sync.Mutex      // held by Handle
 	running *callstate.Call // nil while no handler runs
 
-	open   bool // the outcome of the last call is not reported yet
+	report
+	pending *Pending // nil unless the last call has deferred work
+}
+
+// A report is what the monitors have seen of a span's last call.
+type report struct {
+	open   bool // its outcome is not reported yet
 	call   Call
 	first  int64 // offset of its first record
 	began  time.Time
@@ -88,9 +94,9 @@ func (s *Span) Enter(ctx context.Context, call *callstate.Call) (context.Context
 		s.begin(call.Records)
 		ctx, call.Lent = s.Lend(ctx, call.Records)
 	} else {
-		s.setRunning(call)
 		call.Lent = callstate.Lend(ctx, call.Records)
 	}
+	s.setRunning(call)
 	return ctx, call.Lent.Records()
 }
 
@@ -134,7 +140,10 @@ func (s *Span) begin(records []*kgo.Record) {
 			}
 		})
 	}
-	s.open, s.call, s.first, s.began = true, Call{Left: len(records), Attempt: attempt}, records[0].Offset, time.Now()
+	s.open = true
+	s.call = Call{Left: len(records), Attempt: attempt}
+	s.first = records[0].Offset
+	s.began = time.Now()
 }
 
 // Lend returns ctx with the monitors' values, and the records to use with it.
@@ -158,7 +167,8 @@ func (s *Span) Handle(ctx context.Context, call *callstate.Call, record *kgo.Rec
 	}
 	s.during(call, func() {
 		records := []*kgo.Record{record}
-		if s.begin(records); s.values != nil {
+		s.begin(records)
+		if s.values != nil {
 			var loan callstate.Loan
 			ctx, loan = s.Lend(ctx, records)
 			record = &loan[0]
@@ -166,7 +176,8 @@ func (s *Span) Handle(ctx context.Context, call *callstate.Call, record *kgo.Rec
 	})
 	err := handle(ctx, record)
 	s.during(call, func() {
-		if s.returned(err); err == nil {
+		s.returned(err)
+		if err == nil {
 			s.call.Handled, s.call.Left = 1, 0
 			s.end(Handled, false)
 		}
@@ -224,6 +235,13 @@ func (s *Span) end(outcome Outcome, continued bool) {
 	if s == nil || !s.open {
 		return
 	}
+	if pending := s.pending; pending != nil {
+		s.pending = nil
+		if outcome == Handled {
+			pending.adopt(s)
+			return
+		}
+	}
 	s.open = false
 	s.call.Outcome, s.call.Continued = outcome, continued
 	for _, done := range slices.Backward(s.done) {
@@ -232,4 +250,10 @@ func (s *Span) end(outcome Outcome, continued bool) {
 	if !continued {
 		s.values = nil
 	}
+}
+
+// unhandle notes that the work of a call that returned nil has not succeeded.
+func (s *Span) unhandle() {
+	s.call.Left += s.call.Handled
+	s.call.Handled = 0
 }

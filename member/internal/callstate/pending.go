@@ -1,0 +1,71 @@
+package callstate
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// ErrNoRecords is the error for work that cannot hold back any record.
+var ErrNoRecords = errors.New("the context belongs to no running handler call, or Progress has marked all its records")
+
+// A Tracker keeps a call's records unfinished after the handler has returned.
+type Tracker interface {
+	// Defer implements member.Defer.
+	Defer(ctx context.Context) Ack
+	// Reject stops the run with err, because the handler cannot work in it. The call finishes no more records.
+	Reject(err error)
+}
+
+// An Ack implements a member.Ack.
+type Ack interface {
+	Done(err error)
+	Context() context.Context
+	Urgent() <-chan struct{}
+	DueIn(d time.Duration)
+	RaiseLimit(bytes int64)
+}
+
+// An Observer is called for each Defer and Member.Produce of a call, with the index of the first record that
+// it covers. settled is called once, with the result or the reason why there is none.
+type Observer func(from int) (settled func(error))
+
+// A Scope is the records of a call that work is started for.
+type Scope struct {
+	From, To int  // indexes
+	Single   bool // it is the current record of member.Each
+}
+
+// Remaining returns the records that are not marked as handled.
+func (c *Call) Remaining() Scope { return Scope{From: int(c.Handled.Load()), To: len(c.Records)} }
+
+// ScopeOf returns the current record if ctx is that of member.Each over the delivered batch, and otherwise
+// the remaining records.
+func (c *Call) ScopeOf(ctx context.Context) Scope {
+	scope := c.Remaining()
+	current := scope.To
+	if c.Direct.Load() {
+		current = scope.From
+	} else if pass := c.passOf(ctx); pass != nil && pass.whole {
+		current = int(pass.done.Load())
+	}
+	if current < scope.To {
+		return Scope{From: max(current, scope.From), To: current + 1, Single: true}
+	}
+	return scope
+}
+
+// EndedAck returns an acknowledgement whose context is canceled with cause.
+func EndedAck(ctx context.Context, cause error) Ack {
+	ctx, cancel := context.WithCancelCause(ctx)
+	cancel(cause)
+	return endedAck{ctx}
+}
+
+type endedAck struct{ ctx context.Context }
+
+func (a endedAck) Context() context.Context { return a.ctx }
+func (a endedAck) Urgent() <-chan struct{}  { return a.ctx.Done() }
+func (endedAck) Done(error)                 {}
+func (endedAck) DueIn(time.Duration)        {}
+func (endedAck) RaiseLimit(int64)           {}

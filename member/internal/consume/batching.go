@@ -1,0 +1,75 @@
+package consume
+
+import (
+	"cmp"
+	"math"
+	"time"
+)
+
+const (
+	// shortCall is how long a wrapped Each should run in one call. Commits and revocations wait for it.
+	shortCall = 500 * time.Millisecond
+	// shortCallGrowth limits how far the speed of a few records is extrapolated.
+	shortCallGrowth = 8
+)
+
+// batching says how many queued records make one handler call.
+type batching struct {
+	records int           // at most; if 0, bytes is the limit
+	bytes   int64         // at most, as sent without compression, unless one poll returned more
+	wait    time.Duration // for a full batch, from when the oldest record was queued
+	learned int           // a further limit on records; 0 if there is none
+}
+
+// limit returns how many of n records a call may take.
+func (b batching) limit(n int) int { return min(n, cmp.Or(b.records, n), cmp.Or(b.learned, n)) }
+
+// A callSizer learns from a partition's calls how many records the next one should get. The partition's lock
+// guards it.
+type callSizer struct {
+	called     bool
+	known      bool // a call has succeeded or used Each, so it showed whether the handler wraps Each
+	each       bool // the last call used Each
+	transacted bool // see callstate.Call.Transacted
+	limit      int  // 0 if there is none
+}
+
+// next returns the limits of the next call.
+func (s *callSizer) next(r *Run) batching {
+	monitorsNeedKind := r.cfg.Monitors != nil && !s.called
+	mayWrapEach := !s.known && !r.direct && r.cfg.BatchWait == 0
+	if monitorsNeedKind || mayWrapEach {
+		return batching{records: 1}
+	}
+	limits := batching{records: r.cfg.MaxBatch, bytes: int64(r.consumer.fetcher.PartitionBytes()), wait: r.cfg.BatchWait, learned: s.limit}
+	if s.transacted { // fewer, larger transactions are faster
+		limits.bytes = math.MaxInt32
+	}
+	return limits
+}
+
+// observe learns from a call that has returned err.
+func (s *callSizer) observe(c *call, err error) {
+	s.called = true
+	s.each = c.Single.Load()
+	s.known = s.known || s.each || err == nil
+	s.transacted = c.Transacted.Load()
+	if wanted := int(c.MaxBatch.Load()); wanted > 0 {
+		s.limit = wanted
+	}
+	if !c.WrapsEach() {
+		return
+	}
+	records := len(c.Records)
+	if err != nil {
+		records = min(records, c.Reached()+1)
+	}
+	target := min(shortCall, c.run.cfg.DrainTimeout/4)
+	perRecord := max(c.TimeInEach()/time.Duration(records), 1)
+	fitting := max(int(target/perRecord), 1)
+	if c.run.cfg.BatchWait > 0 { // a batch that only looks full would not wait
+		s.limit = fitting
+		return
+	}
+	s.limit = min(fitting, max(s.limit, shortCallGrowth*records))
+}

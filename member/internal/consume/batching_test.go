@@ -1,0 +1,110 @@
+package consume_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member"
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+func slowly(context.Context, *kgo.Record) error {
+	time.Sleep(50 * time.Millisecond)
+	return nil
+}
+
+func TestCallSizesFollowTheHandlersKind(t *testing.T) {
+	batch := func(context.Context, []*kgo.Record) error {
+		time.Sleep(10 * time.Second)
+		return nil
+	}
+	slowWrapper := func(ctx context.Context, records []*kgo.Record) error {
+		time.Sleep(10 * time.Second)
+		return member.Each(slowly)(ctx, records)
+	}
+	for name, c := range map[string]struct {
+		cfg     member.Config
+		handler member.Handler
+		want    []int
+	}{
+		"Each":           {handler: member.Each(slowly), want: []int{30}},
+		"a wrapped Each": {handler: wrap(member.Each(slowly)), want: []int{1, 8, 10, 10, 1}},
+		"a slow wrapper": {handler: slowWrapper, want: []int{1, 8, 10, 10, 1}},
+		"batches":        {handler: batch, want: []int{1, 29}},
+		"BatchWait":      {member.Config{BatchWait: time.Second}, batch, []int{30}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, 30, func(t *testing.T, w *world) {
+				m := w.Start(configure(c.cfg), c.handler)
+				m.WaitCommitted()
+				var got []int
+				for _, call := range m.Calls() {
+					got = append(got, len(call.Records))
+				}
+				if !slices.Equal(got, c.want) {
+					t.Errorf("got calls of %v records, want %v", got, c.want)
+				}
+			})
+		})
+	}
+}
+
+// The wrapper rolls back after any error. Its second call has the offsets 1 to 8, and the shutdown begins at 4.
+func TestWrappedEachInATransactionLosesNothingInAShutdown(t *testing.T) {
+	for name, c := range map[string]struct {
+		takes time.Duration // offset 4
+		saved int64
+	}{"it finishes": {5 * time.Second, 9}, "it is canceled": {time.Hour, 1}} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, 30, func(t *testing.T, w *world) {
+				var saved int64
+				m := w.Start(configure(member.Config{}), func(ctx context.Context, records []*kgo.Record) error {
+					err := member.Each(func(ctx context.Context, r *kgo.Record) error {
+						if r.Offset == 4 {
+							xsync.Sleep(ctx, c.takes)
+						}
+						return ctx.Err()
+					})(ctx, records)
+					if err == nil {
+						saved += int64(len(records))
+					}
+					return err
+				})
+				w.want(1)
+				if err := m.Stop(); err != nil || saved != c.saved {
+					t.Errorf("got %v with %d records saved, want nil and %d", err, saved, c.saved)
+				}
+				w.want(saved)
+			})
+		})
+	}
+}
+
+func TestWrappedEachThatHidesItsErrorBlamesTheRightRecord(t *testing.T) {
+	inWorld(t, 5, func(t *testing.T, w *world) {
+		each := member.Each(func(_ context.Context, r *kgo.Record) error {
+			w.note(r)
+			if r.Offset == 3 {
+				return errDown
+			}
+			return nil
+		})
+		m := w.Start(configure(member.Config{Attempts: 3}), func(ctx context.Context, records []*kgo.Record) error {
+			if err := each(ctx, records); err != nil {
+				return fmt.Errorf("billing: %v", err)
+			}
+			return nil
+		})
+		failure, _ := errors.AsType[*member.Failure](m.Wait())
+		if failure == nil || len(failure.Records) != 1 || failure.Records[0].Offset != 3 {
+			t.Errorf("got %v, want a failure of offset 3 alone", m.Wait())
+		}
+		w.want(3, 0, 1, 1, 2, 2, 3, 3, 3)
+	})
+}

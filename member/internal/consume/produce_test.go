@@ -1,0 +1,127 @@
+package consume_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member"
+	"github.com/groupkit/groupkit/member/membertest"
+)
+
+func TestProduceFailsItsInputWheneverTheWriteFails(t *testing.T) {
+	for name, work := range map[string]time.Duration{"early": 100 * time.Millisecond, "late": 0} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, 3, func(t *testing.T, w *world) {
+				w.failWrites("out", kerr.TopicAuthorizationFailed, 1)
+				m := w.run(skipping(member.Config{Attempts: 1}), func(m *member.Member) member.Handler {
+					return member.Each(func(ctx context.Context, r *kgo.Record) error {
+						ctx, cancel := context.WithCancel(ctx)
+						err := m.Produce(ctx, &kgo.Record{Topic: "out", Value: []byte{byte(r.Offset)}})
+						cancel()
+						time.Sleep(work)
+						return err
+					})
+				})
+				m.WaitCommitted()
+				written := make(map[byte]bool)
+				for _, r := range w.Records("out") {
+					written[r.Value[0]] = true
+				}
+				if len(written) != 3 {
+					t.Errorf("got the output of the offsets %v, want 0 to 2", written)
+				}
+			})
+		})
+	}
+}
+
+func TestProduceDoesNotDelayTheNextCall(t *testing.T) {
+	inWorld(t, 3, func(t *testing.T, w *world) {
+		w.failWrites("out", kerr.NotEnoughReplicas, -1)
+		m := w.run(member.Config{MaxBatch: 1}, func(m *member.Member) member.Handler {
+			return member.Each(func(ctx context.Context, r *kgo.Record) error {
+				w.note(r)
+				return m.Produce(ctx, &kgo.Record{Topic: "out"})
+			})
+		})
+		w.want(0, 0, 1, 2)
+		time.Sleep(20 * time.Second)
+		if got := m.Partitions()[0].Blocked; got != member.BlockedByWrite {
+			t.Errorf("got the blocker %q, want %q", got, member.BlockedByWrite)
+		}
+		if err := m.Produce(t.Context(), &kgo.Record{Topic: "out"}); err == nil {
+			t.Error("got nil from Produce outside a handler, want an error")
+		}
+	})
+}
+
+func TestProduceDoesNotWaitForALongLinger(t *testing.T) {
+	for _, opt := range []kgo.Opt{kgo.ProducerLinger(time.Minute), kgo.ManualFlushing()} {
+		inWorld(t, 3, func(t *testing.T, w *world) {
+			w.run(member.Config{Client: []kgo.Opt{opt}}, func(m *member.Member) member.Handler {
+				return func(ctx context.Context, _ []*kgo.Record) error { return m.Produce(ctx, &kgo.Record{Topic: "out"}) }
+			})
+			w.want(3)
+		})
+	}
+}
+
+func TestProduceInOnFailure(t *testing.T) {
+	for name, explicit := range map[string]bool{"Produce": true, "Client": false} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, 0, func(t *testing.T, w *world) {
+				w.failWrites("dead", kerr.TopicAuthorizationFailed, 1)
+				var m *membertest.Member
+				park := func(ctx context.Context, _ member.Failure) member.Decision {
+					if explicit {
+						_ = m.Produce(ctx, &kgo.Record{Topic: "dead"})
+					} else {
+						m.Client().Produce(ctx, &kgo.Record{Topic: "dead"}, nil)
+					}
+					time.Sleep(time.Second)
+					return member.Skip
+				}
+				m = w.Start(configure(member.Config{OnFailure: park}), func(context.Context, []*kgo.Record) error { return member.Permanent(errDown) })
+				w.fill(1, 0)
+				m.WaitCommitted()
+				parked, warnings := len(w.Records("dead")) == 1, eventsOf(m, member.EventProduceFailed)
+				warned := len(warnings) == 1 && strings.Contains(warnings[0].Err.Error(), "Member.Produce")
+				if parked != explicit || warned == explicit {
+					t.Errorf("got parked %t and the warnings %v; want parked %t, or else a warning that names Member.Produce", parked, warnings, explicit)
+				}
+			})
+		})
+	}
+}
+
+func TestUnownedOutputThatHoldsACommitIsNamed(t *testing.T) {
+	for name, err := range map[string]*kerr.Error{"pending": kerr.NotEnoughReplicas, "failing": kerr.TopicAuthorizationFailed} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, 3, func(t *testing.T, w *world) {
+				w.failWrites("out", err, -1)
+				m := w.run(member.Config{Attempts: 1}, func(m *member.Member) member.Handler {
+					return member.Each(func(context.Context, *kgo.Record) error {
+						m.Client().Produce(context.Background(), &kgo.Record{Topic: "out"}, nil)
+						return nil
+					})
+				})
+				time.Sleep(70 * time.Second)
+				for _, want := range []string{`"out"`, "Untracked", "Member.Produce"} {
+					if got := fmt.Sprint(m.Health().Err); !strings.Contains(got, want) {
+						t.Errorf("got %q, want it to name %s", got, want)
+					}
+				}
+				if err := m.Stop(); err != nil {
+					t.Errorf("got %v from the shutdown, want nil", err)
+				}
+				w.want(0)
+			})
+		})
+	}
+}

@@ -1,0 +1,237 @@
+package consume
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/groupkit/groupkit/member/internal/callstate"
+	"github.com/groupkit/groupkit/member/internal/completion"
+	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/monitor"
+)
+
+var errUnacknowledged = errors.New("the handler's output is not acknowledged")
+
+// A workKind says how work was started, which decides what its failure means.
+type workKind uint8
+
+const (
+	deferred       workKind = iota // with Defer
+	explicitOutput                 // with Member.Produce
+	clientOutput                   // with the member's client and the call's context
+	unownedOutput                  // with the member's client and another context, while the call ran
+)
+
+// A work is an acknowledgement, or some writes, that a call's records wait for. The partition's lock guards it.
+type work struct {
+	kind    workKind
+	single  bool // it belongs to the current record of Each
+	aborted bool // it ended through no fault of its own
+	call    *call
+	hold    *completion.Hold[*work] // nil if it holds back nothing
+	report  *report                 // nil if nobody needs one, or once it is sent
+
+	ack *ack // only of deferred work
+
+	// Only of output.
+	topic  string
+	step   int64 // the call's Steps when it was produced
+	writes int   // in flight
+}
+
+// A report tells monitors and membertest the result of work.
+type report struct {
+	monitors *monitor.Pending
+	observer func(error) // may be nil
+	outcome  monitor.Outcome
+	err      error
+}
+
+func (r report) send() {
+	r.monitors.Settle(r.outcome)
+	if r.observer != nil {
+		r.observer(r.err)
+	}
+}
+
+// newExplicitWork returns work that monitors and membertest wait for. beginLocked must follow.
+func newExplicitWork(c *call, kind workKind, scope callstate.Scope) *work {
+	w := &work{kind: kind, call: c}
+	if c.span != nil || c.Observer != nil {
+		w.report = &report{monitors: c.span.Defer(&c.Call)}
+	}
+	if c.Observer != nil {
+		w.report.observer = c.Observer(scope.From)
+	}
+	return w
+}
+
+// beginLocked holds back the records of a scope. Explicit work is canceled at once if it is not needed.
+func (w *work) beginLocked(scope callstate.Scope) {
+	c := w.call
+	w.single = scope.Single
+	if w.isExplicit() && c.returned.Load() {
+		w.Cancel(callstate.ErrNoRecords)
+		return
+	}
+	w.hold = c.chain.Hold(completion.Range{From: c.from + int64(scope.From), To: c.from + int64(scope.To)}, w)
+	switch {
+	case w.hold == nil:
+		w.Cancel(cmp.Or(context.Cause(c), completion.ErrRedelivered))
+	case w.isExplicit() && c.Err() != nil:
+		w.abortLocked(cmp.Or(context.Cause(c), c.Err()))
+	}
+}
+
+func (w *work) isExplicit() bool { return w.kind == deferred || w.kind == explicitOutput }
+
+// isAwaited reports whether the call lasts until the work has settled.
+func (w *work) isAwaited() bool {
+	switch w.kind {
+	case clientOutput:
+		return true
+	case unownedOutput:
+		return w.call.Stateful
+	}
+	return w.call.Stateful || w.call.isolated
+}
+
+func (w *work) partition() *partition { return w.call.lane.of }
+
+// succeedLocked ends pending work.
+func (w *work) succeedLocked() {
+	if !w.hold.IsPending() {
+		return
+	}
+	w.hold.Release()
+	w.ack.endLocked(nil)
+	w.reportLocked(monitor.Handled, nil)
+	w.partition().pending.settledLocked(w.call.chain)
+}
+
+// failLocked has the records of pending work redelivered. The lane that does so calls takeFailureLocked.
+func (w *work) failLocked(err error) {
+	if !w.hold.IsPending() {
+		return
+	}
+	p, chain := w.partition(), w.call.chain
+	w.hold.Fail(err)
+	w.ack.endLocked(err)
+	if w.kind == unownedOutput {
+		p.pending.unowned = unownedFailure{err: err, chain: chain, number: w.hold.From}
+	}
+	if running := p.call; running != nil {
+		running.doomed.Store(true)
+	}
+	p.pending.hurryLocked() // the redelivery waits for earlier work
+	p.pending.settledLocked(chain)
+}
+
+// abortLocked is like failLocked, but the redelivery needs no attempt and no backoff.
+func (w *work) abortLocked(cause error) {
+	if w.hold.IsPending() {
+		w.aborted = true
+		w.failLocked(cause)
+	}
+}
+
+// Cancel implements completion.Work.
+func (w *work) Cancel(cause error) {
+	if w.hold != nil && w.hold.Err != nil {
+		cause = w.hold.Err
+	}
+	w.ack.endLocked(cause)
+	p := w.partition()
+	if cause == completion.ErrRedelivered && !p.drain.closing {
+		w.reportLocked(monitor.Retried, cause)
+	} else {
+		w.reportLocked(monitor.Interrupted, cause)
+	}
+}
+
+func (w *work) reportLocked(outcome monitor.Outcome, err error) {
+	if w.report == nil {
+		return
+	}
+	w.report.outcome, w.report.err = outcome, err
+	pending := &w.partition().pending
+	pending.reports = append(pending.reports, *w.report)
+	w.report = nil
+}
+
+// takeFailureLocked withdraws the records of failed work, and returns the failure as the result of its call.
+func (w *work) takeFailureLocked() attemptResult {
+	result := attemptResult{
+		handled: int(w.hold.From - w.call.from), err: w.hold.Err, failed: w,
+		single: w.single, blameless: w.kind == unownedOutput, interrupted: w.aborted,
+	}
+	if w.report != nil && !w.aborted { // the task reports what becomes of the records
+		result.monitors = w.report.monitors
+		w.report.monitors = nil
+	}
+	w.call.chain.Withdraw(w.hold.From)
+	return result
+}
+
+// event returns the event for failed work that this run does not retry.
+func (w *work) event() events.Event {
+	id, first := w.partition().id, w.call.Records[w.hold.From-w.call.from]
+	return events.Event{Kind: events.HandlerFailed, Topic: id.Topic, Partition: id.Partition, Offset: first.Offset, Records: w.hold.Len(), Err: w.hold.Err}
+}
+
+// written records the result of one produced record.
+func (w *work) written(err error) {
+	c := w.call
+	c.run.consumer.complete(w.partition(), func() {
+		c.countWritesLocked(w, -1)
+		switch {
+		case err == nil:
+		case w.kind == explicitOutput && c.run.ctx.Err() != nil:
+			w.abortLocked(err)
+		case w.isLeftToHandlerLocked():
+			c.dropped = cmp.Or(c.dropped, err)
+		default:
+			w.failLocked(fmt.Errorf("%w: %w", errUnacknowledged, err))
+		}
+		if w.writes == 0 {
+			w.succeedLocked()
+		}
+	})
+}
+
+// isLeftToHandlerLocked reports whether the handler's result stands although a write has just failed. kgo
+// reports that failure through ProduceSync or the promise, so a handler that still runs may deal with it.
+// Unowned output is redelivered once before that is assumed.
+func (w *work) isLeftToHandlerLocked() bool {
+	c := w.call
+	functionReturned := c.Single.Load() && c.Steps() > w.step
+	if w.kind == explicitOutput || c.returned.Load() || functionReturned {
+		return false
+	}
+	if w.kind == unownedOutput {
+		return w.hold.IsPending() && c.chain.WasWithdrawn(w.hold.From)
+	}
+	return true
+}
+
+// beginWrites starts explicit output of n records, and returns the context to write them under. That is nil
+// if they must not be written.
+func (w *work) beginWrites(scope callstate.Scope, n int) (context.Context, error) {
+	c, p := w.call, w.partition()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	w.beginLocked(scope)
+	switch {
+	case c.returned.Load():
+		return nil, errNotInHandler
+	case c.Err() != nil:
+		w.abortLocked(c.Err())
+		return nil, cmp.Or(context.Cause(c), c.Err())
+	case w.hold == nil && c.chain.Failed() != nil: // the redelivery writes them, in order
+		return nil, nil
+	}
+	c.countWritesLocked(w, n)
+	return p.pending.contextLocked(c.run), nil
+}

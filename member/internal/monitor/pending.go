@@ -1,0 +1,83 @@
+package monitor
+
+import (
+	"sync"
+
+	"github.com/groupkit/groupkit/member/internal/callstate"
+)
+
+// A Pending delays the report of a call that returned nil, until the work that it deferred has settled. Each
+// piece of work calls Settle or Resume, once. A nil *Pending does nothing.
+type Pending struct {
+	mu      sync.Mutex
+	open    int
+	outcome Outcome
+	call    *Span // nil while the handler runs, or if it has failed
+}
+
+// Defer counts a piece of work for the call that is being reported. It returns nil if there is none.
+func (s *Span) Defer(call *callstate.Call) (p *Pending) {
+	if s == nil {
+		return nil
+	}
+	s.during(call, func() {
+		if !s.open {
+			return
+		}
+		if s.pending == nil {
+			s.pending = &Pending{open: 1, outcome: Handled} // 1 for the handler
+		}
+		p = s.pending
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.open++
+	})
+	return p
+}
+
+// adopt takes over the report of a call that returned nil.
+func (p *Pending) adopt(s *Span) {
+	p.mu.Lock()
+	p.call = &Span{set: s.set, each: s.each, report: s.report}
+	p.mu.Unlock()
+	s.report = report{}
+	p.Settle(Handled)
+}
+
+// Settle ends a piece of work. The last one reports the call, as Handled only if all were.
+func (p *Pending) Settle(outcome Outcome) {
+	if p == nil {
+		return
+	}
+	p.mu.Lock()
+	p.open--
+	if outcome != Handled {
+		p.outcome = outcome
+	}
+	last := p.open == 0
+	p.mu.Unlock()
+	if !last || p.call == nil {
+		return
+	}
+	if p.outcome != Handled {
+		p.call.unhandle()
+	}
+	p.call.end(p.outcome, false)
+}
+
+// Resume makes the call the last one of s, as if it had returned err.
+func (p *Pending) Resume(s *Span, err error) {
+	if p == nil {
+		return
+	}
+	p.mu.Lock()
+	call := p.call
+	p.mu.Unlock()
+	if call == nil {
+		return
+	}
+	s.end(Retried, false)
+	s.report = call.report
+	s.unhandle()
+	s.call.Err = err
+}

@@ -1,0 +1,127 @@
+package membertest
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/groupkit/groupkit/member/internal/callstate"
+	"github.com/groupkit/groupkit/member/internal/completion"
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+// A pendingCall reports a Call once the handler has returned, and its deferred work has settled.
+type pendingCall struct {
+	see func(Call)
+
+	mu       sync.Mutex
+	open     int // the handler, and each piece of work
+	call     Call
+	failedAt int // the first record whose work did not succeed
+	err      error
+}
+
+// observe implements callstate.Observer.
+func (p *pendingCall) observe(from int) (settled func(error)) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.open == 0 { // a goroutine has outlasted the handler
+		return func(error) {}
+	}
+	p.open++
+	return func(err error) {
+		p.settle(func() {
+			explains := from == p.failedAt && errors.Is(p.err, completion.ErrRedelivered)
+			if err != nil && (from < p.failedAt || explains) {
+				p.failedAt, p.err = from, err
+			}
+		})
+	}
+}
+
+func (p *pendingCall) returned(call Call) { p.settle(func() { p.call = call }) }
+
+func (p *pendingCall) settle(update func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	update()
+	p.open--
+	if p.open > 0 {
+		return
+	}
+	if p.failedAt < p.call.Handled {
+		p.call.Handled = p.failedAt
+		p.call.Err = p.err
+	}
+	p.see(p.call)
+}
+
+// A tracker implements callstate.Tracker for [Handle], which has no member.
+type tracker struct {
+	ctx      context.Context // of Handle
+	state    *callstate.Call
+	returned chan struct{}
+
+	mu   sync.Mutex
+	acks []*ack
+}
+
+// Defer implements callstate.Tracker.
+func (t *tracker) Defer(ctx context.Context) callstate.Ack {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	scope := t.state.ScopeOf(ctx)
+	if scope.From >= scope.To || xsync.Closed(t.returned) {
+		return callstate.EndedAck(ctx, callstate.ErrNoRecords)
+	}
+	a := &ack{tracker: t, from: scope.From, settled: t.state.Observer(scope.From)}
+	a.ctx, a.cancel = context.WithCancelCause(callstate.WithValues(t.ctx, ctx))
+	t.acks = append(t.acks, a)
+	return a
+}
+
+// Reject implements callstate.Tracker. The handler also returns the error.
+func (*tracker) Reject(error) {}
+
+// endFrom ends the acknowledgements of the records from an index on.
+func (t *tracker) endFrom(index int, cause error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, a := range t.acks {
+		if a.from >= index {
+			a.end(cause)
+		}
+	}
+}
+
+// An ack implements callstate.Ack.
+type ack struct {
+	tracker *tracker
+	from    int
+	ctx     context.Context
+	cancel  context.CancelCauseFunc
+	settled func(error)
+	once    sync.Once
+}
+
+func (a *ack) Done(err error) {
+	first := a.end(err)
+	if first && err != nil {
+		a.tracker.endFrom(a.from, completion.ErrRedelivered)
+	}
+}
+
+func (a *ack) end(err error) (first bool) {
+	a.once.Do(func() {
+		first = true
+		a.cancel(err)
+		a.settled(err)
+	})
+	return first
+}
+
+func (a *ack) Context() context.Context { return a.ctx }
+func (a *ack) Urgent() <-chan struct{}  { return a.tracker.returned }
+func (*ack) DueIn(time.Duration)        {}
+func (*ack) RaiseLimit(int64)           {}
