@@ -1,0 +1,202 @@
+package sink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member/internal/buffer"
+	"github.com/groupkit/groupkit/member/internal/callstate"
+	"github.com/groupkit/groupkit/member/internal/safecall"
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+// pendingBatches is how many batches the member has to allow for: one in a write, one that fills, and the
+// call that overfills it.
+const pendingBatches = 3
+
+// Limits are a member.SinkConfig with defaults.
+type Limits struct {
+	Records int
+	Bytes   int64
+	Wait    time.Duration
+}
+
+// A WriteFunc is the user's function.
+type WriteFunc = func(context.Context, []*kgo.Record) error
+
+// A Sink is safe for concurrent use.
+type Sink struct {
+	write    WriteFunc
+	panicked safecall.PanicFunc
+
+	mu       sync.Mutex
+	queue    queue
+	maxParts int           // in the next write
+	alarm    *alarm        // of the goroutine that writes; nil if there is none
+	wrote    chan struct{} // closed after the next write; nil unless a handler waits
+}
+
+// New returns an empty sink.
+func New(limits Limits, write WriteFunc, panicked safecall.PanicFunc) *Sink {
+	return &Sink{write: write, panicked: panicked, queue: queue{limits: limits}, maxParts: limits.Records}
+}
+
+// Add buffers the records of a handler call, at least one, and returns the handler's result. It waits while a
+// full batch waits for its write.
+func (s *Sink) Add(ctx context.Context, records []*kgo.Record, ack callstate.Ack) error {
+	if cause := context.Cause(ack.Context()); errors.Is(cause, callstate.ErrNoRecords) {
+		return fmt.Errorf("the sink cannot defer its records: %w", cause)
+	}
+	p := &part{ack: ack, arrived: time.Now(), admitted: make(chan struct{}), records: slices.Clone(records)}
+	var memory int64
+	for _, r := range records {
+		p.bytes += buffer.PayloadOf(r)
+		memory += buffer.SizeOf(r)
+	}
+	limits := s.queue.limits
+	ack.DueIn(limits.Wait)
+	partsInBatch := min(float64(limits.Records)/float64(len(records)), float64(limits.Bytes)/float64(p.bytes))
+	ack.RaiseLimit(int64(min(pendingBatches*partsInBatch*float64(memory), math.MaxInt64/2)))
+
+	s.enqueue(p)
+	return s.awaitRoom(ctx, p)
+}
+
+func (s *Sink) enqueue(p *part) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.queue.add(p)
+	if s.alarm == nil {
+		s.alarm = newAlarm()
+		go s.writeAll(s.alarm) // the member waits for its acknowledgements
+	}
+	s.alarm.watch(p.ack.Urgent())
+	if s.queue.isFull() {
+		s.alarm.ring()
+	}
+}
+
+// awaitRoom returns nil once the part is buffered, or an error after it has withdrawn the part.
+func (s *Sink) awaitRoom(ctx context.Context, p *part) error {
+	call, urgent := callstate.Of(ctx), p.ack.Urgent()
+	for !xsync.Closed(p.admitted) {
+		select {
+		case <-p.admitted:
+		case <-ctx.Done():
+		case <-urgent:
+			urgent = nil
+		case <-s.nextWrite():
+			call.Progress(0) // the wait is a stall only if a write is
+		}
+		err := ctx.Err()
+		if call.ShouldStop(ctx) {
+			err = callstate.ErrInterrupted
+		}
+		if err != nil && s.withdraw(p) {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Sink) nextWrite() <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.wrote == nil {
+		s.wrote = make(chan struct{})
+	}
+	return s.wrote
+}
+
+func (s *Sink) withdraw(p *part) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.queue.withdraw(p)
+}
+
+// writeAll writes batches as they become due, until no part is left.
+func (s *Sink) writeAll(a *alarm) {
+	defer a.stop()
+	for {
+		b, wait, more := s.next()
+		switch {
+		case !more:
+			return
+		case b.records == 0:
+			a.sleep(wait)
+		default:
+			s.writeBatch(b)
+		}
+	}
+}
+
+// next returns the batch that is due, or how long to wait for one. If more is false, the caller must exit.
+func (s *Sink) next() (b batch, wait time.Duration, more bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.queue.dropEnded() {
+		s.alarm = nil
+		return b, 0, false
+	}
+	wait = s.queue.untilDue()
+	if wait <= 0 {
+		b = s.queue.take(s.maxParts)
+	}
+	return b, wait, true
+}
+
+func (s *Sink) writeBatch(b batch) {
+	err := s.callWrite(b)
+	canceled := slices.ContainsFunc(b.pieces, func(p piece) bool { return p.of.hasEnded() })
+
+	s.mu.Lock()
+	switch {
+	case err == nil:
+		s.maxParts += min(s.maxParts, s.queue.limits.Records-s.maxParts)
+	case !canceled:
+		s.maxParts = max(len(b.pieces)/2, 1)
+	}
+	repeat := err != nil && len(b.pieces) > 1
+	if repeat {
+		s.queue.putBack(b)
+	}
+	if s.wrote != nil {
+		close(s.wrote)
+		s.wrote = nil
+	}
+	s.mu.Unlock()
+
+	if repeat {
+		return
+	}
+	for _, p := range b.pieces {
+		if p.last || err != nil {
+			p.of.ack.Done(err)
+		}
+	}
+}
+
+// callWrite calls the user's function, with a context that ends with any of the batch's acknowledgements.
+func (s *Sink) callWrite(b batch) error {
+	ctx, cancel := context.WithCancelCause(b.pieces[0].of.ack.Context())
+	defer cancel(nil)
+	records := make([]*kgo.Record, 0, b.records)
+	for _, p := range b.pieces {
+		records = append(records, p.records...)
+		acked := p.of.ack.Context()
+		stop := context.AfterFunc(acked, func() { cancel(context.Cause(acked)) })
+		defer stop()
+	}
+	copies := callstate.Lend(ctx, records) // the originals may be needed for another write
+	for i := range copies {
+		records[i] = &copies[i]
+	}
+	return safecall.Run("the sink's write function", s.panicked, func() error { return s.write(ctx, records) })
+}

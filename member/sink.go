@@ -1,0 +1,103 @@
+package member
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member/internal/callstate"
+	"github.com/groupkit/groupkit/member/internal/sink"
+)
+
+const (
+	defaultSinkRecords = 10_000
+	defaultSinkBytes   = 64 << 20
+	defaultSinkWait    = time.Second
+)
+
+// SinkConfig says when a [Sink] writes: as soon as one of the limits is reached.
+// For each field, the zero value selects the default.
+type SinkConfig struct {
+	// MaxRecords is the most records in one write. The default is 10,000.
+	MaxRecords int
+
+	// MaxBytes is the most bytes of keys, values and headers in one write. A
+	// larger record is written alone. The default is 64 MiB. A sink holds about
+	// two batches in memory, in addition to [Config.BufferBytes].
+	MaxBytes int64
+
+	// MaxWait is how long a record waits for its batch to fill. The wait is not a
+	// stall, and a revocation or shutdown ends it. The default is 1 s.
+	MaxWait time.Duration
+}
+
+// Sink returns a Handler that collects the records of all partitions, and passes
+// them to write in batches. A record is committed after write has returned nil
+// for it. The records of a partition (with [ByKey], of a key) are written in
+// order, also after a failed write.
+//
+// write runs on a goroutine of the sink, one call at a time, while the next batch
+// fills. It gets copies of the records, as a [Handler] does, and must be
+// idempotent. Its context is canceled if the member loses one of the batch's
+// partitions; the other records are then written again. A revocation waits for
+// up to three writes, so keep each below a third of [Config.DrainTimeout].
+//
+// If write fails or panics, the sink repeats it at once with half of the batch,
+// until it succeeds or holds only the records of one handler call. Only the
+// failure of such a write is reported and counts as an attempt, to which
+// [Config.Attempts], Backoff, RetryDelays and OnFailure apply. A record is
+// skipped, dead-lettered or moved to a retry topic only after it has failed in a
+// write of its own.
+//
+// The member stops with an error if cfg has a negative field, write is nil, or
+// the sink is called under [Member.RunPartitions], where its batches cannot fill.
+func Sink(cfg SinkConfig, write func(ctx context.Context, records []*kgo.Record) error) Handler {
+	invalid := cfg.check()
+	if write == nil {
+		invalid = errors.Join(invalid, errors.New("the write function is nil: pass one to Sink"))
+	}
+	limits := sink.Limits{
+		Records: cmp.Or(cfg.MaxRecords, defaultSinkRecords),
+		Bytes:   cmp.Or(cfg.MaxBytes, defaultSinkBytes),
+		Wait:    cmp.Or(cfg.MaxWait, defaultSinkWait),
+	}
+	s := sink.New(limits, write, panicked)
+
+	return func(ctx context.Context, records []*kgo.Record) error {
+		call := callstate.Of(ctx)
+		if call == nil || call.Tracker == nil {
+			return errors.New("a Sink needs the context of a handler call: pass it to Run or membertest.Handle")
+		}
+		err := invalid
+		if call.Stateful {
+			err = errors.New("a Sink cannot be used with RunPartitions, where each call waits for the previous one: use RunUntil, or write in Handle with Config.BatchWait")
+		}
+		if err != nil {
+			call.Tracker.Reject(err)
+			return err
+		}
+		if len(records) == 0 { // a wrapper has filtered them
+			return nil
+		}
+		call.MaxBatch.Store(int64(limits.Records)) // or a revocation would wait for many writes
+		return s.Add(ctx, records, Defer(ctx))
+	}
+}
+
+func (cfg SinkConfig) check() error {
+	var errs []error
+	if cfg.MaxRecords < 0 {
+		errs = append(errs, fmt.Errorf("invalid SinkConfig.MaxRecords %d: use a positive number, or 0 for the default", cfg.MaxRecords))
+	}
+	if cfg.MaxBytes < 0 {
+		errs = append(errs, fmt.Errorf("invalid SinkConfig.MaxBytes %d: use a positive number, or 0 for the default", cfg.MaxBytes))
+	}
+	if cfg.MaxWait < 0 {
+		errs = append(errs, fmt.Errorf("invalid SinkConfig.MaxWait %s: use a positive duration, or 0 for the default", cfg.MaxWait))
+	}
+	return errors.Join(errs...)
+}
