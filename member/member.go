@@ -65,7 +65,10 @@ type Member struct {
 }
 
 // Client returns the member's kgo client, for producing and for your own
-// requests. Do not use it to poll, commit, pause or change subscriptions.
+// requests. Do not use it to poll, commit, pause or change subscriptions. To
+// consume other topics, restart the member with other [Config.Topics], or
+// subscribe to a pattern with kgo.ConsumeRegex.
+//
 // [Member.Close] closes the client; if anything else closes it, Run returns
 // kgo.ErrClientClosed. Do not use it to join another group: kgo sends all
 // JoinGroup requests to a broker over one connection, so they block each other.
