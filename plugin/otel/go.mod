@@ -5,7 +5,7 @@ go 1.26.0
 replace github.com/groupkit/groupkit => ../../
 
 require (
-	github.com/groupkit/groupkit v0.0.0-20261227135811-9452a1665df9
+	github.com/groupkit/groupkit v0.0.0-20261229053754-1c3935bfa9ad
 	github.com/twmb/franz-go v1.22.4
 	github.com/twmb/franz-go/plugin/kotel v1.7.1
 	go.opentelemetry.io/otel v1.48.0
