@@ -116,6 +116,8 @@ oldBalancer kgo.GroupBalancer
 	lead           func(context.Context, member.Term) error
 	loadSnapshot   func(context.Context, string, int32) (member.PartitionHandler, error)
 	process        func(context.Context, *kgo.Record) error
+	insert         func(context.Context, []*kgo.Record) error
+	publishAsync   func(context.Context, []byte, func(error))
 	report         func(context.Context, member.FencingToken) error
 
 	// Stand-ins for packages of other modules.

@@ -128,10 +128,10 @@ const (
 	// These records are not committed, so another member may handle them while
 	// the abandoned handler is still running.
 	EventAbandoned EventKind = "abandoned"
-	// EventHandlerFailed: a handler call failed with [Event.Err]. Event.Offset
-	// and Event.Records identify the records that it did not mark with
-	// [Progress], and Event.Attempt is the number of the attempt. It is 0 if the
-	// attempt does not count, because the failed output may not be the call's.
+	// EventHandlerFailed: a handler call, its output or its [Ack] failed with
+	// [Event.Err]. Event.Offset and Event.Records identify the failed records, and
+	// Event.Attempt is the number of the attempt. It is 0 if the attempt does not
+	// count, for example because the failed output may not be the call's.
 	//
 	// The event also reports these failures:
 	//
@@ -139,10 +139,11 @@ const (
 	//   - The open function of [Member.RunPartitions] failed, or the Start or
 	//     Close method of a [PartitionHandler] did. Event.Records is then 0.
 	EventHandlerFailed EventKind = "handler-failed"
-	// EventProduceFailed: the handler produced a record with [Member.Client], the
-	// write failed with [Event.Err], and the handler then reported success
-	// anyway. Its input records are committed, so the output is lost.
-	// Event.Offset and Event.Records identify the input records.
+	// EventProduceFailed: the handler or OnFailure produced a record with
+	// [Member.Client], the write failed with [Event.Err], and the call reported
+	// success anyway. Its input records are committed, so the output is lost;
+	// [Member.Produce] prevents that. Event.Offset and Event.Records identify the
+	// input records.
 	EventProduceFailed EventKind = "produce-failed"
 	// EventSkipped: [Config.OnFailure] returned [Skip] for the records identified
 	// by Event.Offset and Event.Records.

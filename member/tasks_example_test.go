@@ -250,7 +250,7 @@ func Example_orderByKey() {
 	// done: <nil>
 }
 
-// Write each partition's records in bulk. For batches that span partitions, see examples/sink in the repository.
+// Write each partition's records in bulk. For batches that span partitions, see [member.Sink].
 func Example_batchingSink() {
 	client, stop := startKafka(1, "orders")
 	defer stop()

@@ -1,6 +1,6 @@
 // Command sink writes records in batches that span partitions, as a database or an object store
-// wants them. A batch is flushed when it is large enough or old enough. Handlers return only after
-// the flush, so offsets are committed only for flushed records.
+// wants them. A batch is flushed when it is large enough or old enough. Offsets are committed only
+// for flushed records.
 package main
 
 import (
@@ -26,22 +26,21 @@ func main() {
 	group := flag.String("group", "archive", "the consumer group")
 	topic := flag.String("topic", "orders", "the topic to consume")
 	size := flag.Int("size", 1000, "flush a batch when it has this many records")
-	wait := flag.Duration("wait", time.Second, "flush a batch when it is this old; keep it well below the DrainTimeout of 15s")
+	wait := flag.Duration("wait", time.Second, "flush a batch when it is this old")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 
 	m, err := member.New(member.Config{
 		Group: *group, Topics: []string{*topic},
-		MaxBatch:    *size, // keeps a batch below twice the size
 		HooksConfig: member.HooksConfig{Logger: slog.Default()},
 		Client:      []kgo.Opt{kgo.SeedBrokers(strings.Split(*brokers, ",")...)},
 	})
 	if err != nil {
 		log.Fatal(err)
 	}
-	s := &sink{size: *size, wait: *wait, write: write, shutdown: ctx.Done()}
-	if err := m.RunUntil(ctx, s.handle); err != nil {
+	sink := member.Sink(member.SinkConfig{MaxRecords: *size, MaxWait: *wait}, write)
+	if err := m.RunUntil(ctx, sink); err != nil {
 		log.Fatal(err)
 	}
 }
