@@ -196,7 +196,7 @@ func (t *Topic) visit(ctx context.Context, l *log, filter *Filter, each func(Rec
 		case ctx.Err() != nil:
 			return append(unread, inspect.Problem{
 				Code: inspect.CodeLogTruncated, Target: t.name, Cause: ctx.Err(),
-				Message: fmt.Sprintf("timed out after reading %d of %d offsets of %q; increase the timeout, or read a smaller range", read, all, t.name),
+				Message: fmt.Sprintf("timed out after reading %d of %d offsets of %q; increase the timeout (--timeout), or read a smaller range", read, all, t.name),
 			})
 		case err != nil:
 			unread = append(unread, problem.From(err, fmt.Sprintf("%s-%d", t.name, s.partition), fmt.Sprintf("read %s-%d from offset %d", t.name, s.partition, at), "READ on the topic"))
