@@ -45,10 +45,9 @@ func Handle(ctx context.Context, handle member.Handler, records ...*kgo.Record) 
 	acks := &tracker{ctx: ctx, state: state, returned: make(chan struct{})}
 	state.Tracker = acks
 	ctx = context.WithValue(ctx, callstate.Key{}, state)
-	state.Lent = callstate.Lend(ctx, records)
 
 	completed := make(chan Call, 1)
-	err := observe(handle, func(c Call) { completed <- c })(ctx, state.Lent.Records())
+	err := observe(handle, func(c Call) { completed <- c })(ctx, state.Lend(ctx, nil))
 	if err != nil {
 		acks.endFrom(state.Finished(ctx, err).Handled, err)
 	}

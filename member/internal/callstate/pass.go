@@ -50,13 +50,14 @@ type passes struct {
 	unmarked atomic.Int64 // records that they finished without marking them as handled
 	reached  atomic.Int64 // records that the latest whole pass has finished
 
-	mu       sync.Mutex
-	running  int
-	began    time.Time     // when running last became 1, unless the handler is Each itself
-	took     time.Duration // while running was above 0
-	err      error         // of the last pass that failed
-	finished int           // the leading records of the batch that every failed pass finished
-	single   bool          // err concerns the record after those
+	mu        sync.Mutex
+	delivered []*kgo.Record // the handler's argument, as it was passed
+	running   int
+	began     time.Time     // when running last became 1, unless the handler is Each itself
+	took      time.Duration // while running was above 0
+	err       error         // of the last pass that failed
+	finished  int           // the leading records of the batch that every failed pass finished
+	single    bool          // err concerns the record after those
 }
 
 // passKey is the context key of the *sharedPass.
@@ -79,8 +80,8 @@ func (c *Call) BeginPass(ctx context.Context, records []*kgo.Record) (context.Co
 	if p.First && !c.Direct.Load() {
 		c.passes.began = time.Now()
 	}
+	p.Whole = !p.nested && c.isDeliveredLocked(records)
 	c.passes.mu.Unlock()
-	p.Whole = !p.nested && c.isDelivered(records)
 	p.Marks = p.Whole && p.First && c.Direct.Load()
 	if !p.Marks && !p.nested {
 		p.shared = &sharedPass{call: c, whole: p.Whole}
@@ -89,17 +90,15 @@ func (c *Call) BeginPass(ctx context.Context, records []*kgo.Record) (context.Co
 	return ctx, p
 }
 
-// isDelivered reports whether records are the handler's copies, all and in order.
-func (c *Call) isDelivered(records []*kgo.Record) bool {
-	if len(records) != len(c.Lent) {
+// isDeliveredLocked reports whether records are those that the handler got, all and in order.
+func (c *Call) isDeliveredLocked(records []*kgo.Record) bool {
+	if !slices.Equal(records, c.passes.delivered) {
 		return false
 	}
-	for i, r := range records {
-		if r != &c.Lent[i] || r.Offset != c.Records[i].Offset {
-			return false
-		}
+	if c.Direct.Load() && c.passes.running == 1 { // no user code has seen them
+		return true
 	}
-	return true
+	return slices.EqualFunc(records, c.Records, func(a, b *kgo.Record) bool { return a.Offset == b.Offset })
 }
 
 // Step notes that the function has finished the next record.

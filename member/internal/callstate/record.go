@@ -83,13 +83,19 @@ func Lend(ctx context.Context, records []*kgo.Record) Loan {
 			n := copy(spareHeaders, r.Headers)
 			r.Headers, spareHeaders = spareHeaders[:n:n], spareHeaders[n:]
 		}
-		if r.Context != nil {
-			// WithoutCancel makes context.Cause find the call's cause.
-			spareContexts[0] = recordContext{ctx, context.WithoutCancel(r.Context)}
-			r.Context, spareContexts = &spareContexts[0], spareContexts[1:]
-		}
+		spareContexts = bindContext(ctx, r, spareContexts)
 	}
 	return loan
+}
+
+// bindContext replaces a record's context, if it has one, with the first of spare. It returns the unused ones.
+func bindContext(ctx context.Context, r *kgo.Record, spare []recordContext) []recordContext {
+	if r.Context == nil {
+		return spare
+	}
+	spare[0] = recordContext{ctx, context.WithoutCancel(r.Context)} // so that context.Cause finds the call's cause
+	r.Context = &spare[0]
+	return spare[1:]
 }
 
 // LendWith is Lend for a monitored call. It also returns ctx with the given values added. A single record

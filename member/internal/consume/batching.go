@@ -27,11 +27,12 @@ func (b batching) limit(n int) int { return min(n, cmp.Or(b.records, n), cmp.Or(
 // A callSizer learns from a partition's calls how many records the next one should get. The partition's lock
 // guards it.
 type callSizer struct {
-	called     bool
-	known      bool // a call has succeeded or used Each, so it showed whether the handler wraps Each
-	each       bool // the last call used Each
-	transacted bool // see callstate.Call.Transacted
-	limit      int  // 0 if there is none
+	called        bool
+	known         bool // a call has succeeded or used Each, so it showed whether the handler wraps Each
+	each          bool // the last call used Each
+	transacted    bool // see callstate.Call.Transacted
+	finishesLater bool // the last call left records unfinished, so its snapshot could not be reused
+	limit         int  // 0 if there is none
 }
 
 // next returns the limits of the next call.

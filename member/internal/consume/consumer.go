@@ -17,6 +17,7 @@ import (
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/blocked"
 	"github.com/groupkit/groupkit/member/internal/buffer"
+	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/commit"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/fetch"
@@ -33,12 +34,13 @@ type Consumer struct {
 	cfg    Config
 	client *kgo.Client
 
-	buffer   *buffer.Buffer
-	refusals *refusals
-	fetcher  *fetch.Fetcher
-	handlers *lifecycle.Manager
-	starts   startOffsets
-	limits   blocked.Limits
+	buffer    *buffer.Buffer
+	snapshots *callstate.SnapshotPool
+	refusals  *refusals
+	fetcher   *fetch.Fetcher
+	handlers  *lifecycle.Manager
+	starts    startOffsets
+	limits    blocked.Limits
 
 	mu         sync.Mutex
 	partitions map[topicPartition]*partition
@@ -64,6 +66,7 @@ func New(cfg Config) *Consumer {
 		DrainTimeout: cfg.DrainTimeout, Backoff: cfg.Backoff, Session: cfg.Session, Budget: cfg.Budget, Events: cfg.Events, Panicked: cfg.Panicked,
 	})
 	co.starts = startOffsets{co, &co.cfg}
+	co.snapshots = callstate.NewSnapshotPool(cfg.BufferBytes / 4)
 	co.refusals = newRefusals(co.owns, func(now bool) { co.cfg.RefusedChanged(now) })
 	return co
 }
@@ -87,6 +90,9 @@ func (co *Consumer) Assign(added map[string][]int32) {
 			p.replays = topic == co.cfg.Retry.ReplayTopic
 			p.stopOnGap = co.cfg.StopOnOutOfRange
 			p.offsets.setTopicID(topicID)
+			if co.cfg.Monitors == nil { // they need copies anyway
+				p.snapshots = co.snapshots
+			}
 			if co.cfg.Meter != nil {
 				p.meter = co.cfg.Meter.Partition(topic)
 			}

@@ -108,7 +108,11 @@ func (co *Consumer) abandon(p *partition, since time.Time) (errs []error) {
 		e, since := events.Event{Kind: events.Abandoned, Topic: p.id.Topic, Partition: p.id.Partition}, since
 		if len(calls) > 0 {
 			c := calls[i]
-			e.Offset, e.Records = c.remaining()
+			p.mu.Lock()
+			if c.lane.call == c { // otherwise its records may be reused
+				e.Offset, e.Records = c.remaining()
+			}
+			p.mu.Unlock()
 			if asked := c.askedToStop.Load(); asked != nil {
 				since = *asked
 			}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/lease"
 	"github.com/groupkit/groupkit/member/internal/lifecycle"
 )
@@ -21,13 +22,14 @@ type lane struct {
 	hasSlot bool // the next call already has its slot; used only by the lane's goroutine
 
 	call      *call
-	progress  time.Time // when the handler last made progress or was first needed; in the future during a backoff
-	waits     error     // why the handler cannot be called yet, or nil
-	unwritten error     // the write that the lane waits for, or nil
-	stalled   error     // what the watchdog reported, while it lasts
-	taken     int       // the partition's seeks when the lane took its records
-	chain     *chain    // claimed; nil while the lane has no records. Its goroutine reads it without the lock
-	number    int64     // of the chain's first unhandled record when it was claimed
+	progress  time.Time           // when the handler last made progress or was first needed; in the future during a backoff
+	waits     error               // why the handler cannot be called yet, or nil
+	unwritten error               // the write that the lane waits for, or nil
+	stalled   error               // what the watchdog reported, while it lasts
+	taken     int                 // the partition's seeks when the lane took its records
+	chain     *chain              // claimed; nil while the lane has no records. Its goroutine reads it without the lock
+	snapshot  *callstate.Snapshot // of the claimed records, or nil; likewise
+	number    int64               // of the chain's first unhandled record when it was claimed
 }
 
 // lanesLocked returns all lanes of the partition.
@@ -146,6 +148,11 @@ func (l *lane) unclaim() {
 	if l.chain.Failed() != nil {
 		p.notify()
 	}
+	p.sizer.finishesLater = !p.ledger.IsEmpty()
+	if l.snapshot != nil && p.ledger.IsEmpty() {
+		p.snapshots.Put(l.snapshot)
+	}
+	l.snapshot = nil
 	l.chain.Unclaim()
 	l.chain = nil
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/buffer"
+	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/completion"
 	"github.com/groupkit/groupkit/member/internal/fetch"
 	"github.com/groupkit/groupkit/member/internal/lifecycle"
@@ -31,9 +32,10 @@ type partition struct {
 	id topicPartition
 	lane
 
-	retries  *retry.Topic   // nil unless this is a retry topic
-	arrivals retry.Arrivals // with retries; used only by the poll loop
-	markers  bool           // the handler also gets transaction markers
+	retries   *retry.Topic            // nil unless this is a retry topic
+	arrivals  retry.Arrivals          // with retries; used only by the poll loop
+	snapshots *callstate.SnapshotPool // the consumer's; nil to lend only copies
+	markers   bool                    // the handler also gets transaction markers
 
 	replays   bool // this is the replay topic
 	stopOnGap bool // Options.StopOnOutOfRange

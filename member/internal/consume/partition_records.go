@@ -28,15 +28,9 @@ func (p *partition) add(polled kgo.FetchPartition, from *buffer.Response) (pause
 	p.queue.truncate(polled.Records[0].Offset)
 	next := completion.After(polled.Records[len(polled.Records)-1])
 	span := next.Offset - polled.Records[0].Offset // includes aborted records
-	records, bytes := polled.Records[:0], int64(0)
-	for _, r := range polled.Records {
-		size := buffer.SizeOf(r)
-		from.Add(size)
-		if (p.markers || !isMarker(r)) && (p.retries == nil || !p.retries.IsForeign(r)) {
-			records, bytes = append(records, r), bytes+size
-		}
-	}
-	p.polled, p.kept = p.polled+span, p.kept+int64(len(records))
+	records, bytes := p.filter(polled.Records, from)
+	p.polled += span
+	p.kept += int64(len(records))
 	if len(records) == 0 {
 		p.passLocked(next)
 		return false
@@ -57,6 +51,26 @@ func (p *partition) add(polled kgo.FetchPartition, from *buffer.Response) (pause
 	p.queue.push(records, next, bytes, from)
 	p.notify()
 	return (p.fetch.IsTrimmed() || p.queue.memory.IsFull(blocked)) && p.fetch.SetPaused(true)
+}
+
+// filter returns the records that are for the handler, in the same array, and their size. All count for from.
+func (p *partition) filter(polled []*kgo.Record, from *buffer.Response) (kept []*kgo.Record, bytes int64) {
+	n := 0
+	for i, r := range polled {
+		size := buffer.SizeOf(r)
+		from.Add(size)
+		hidden := isMarker(r) && !p.markers
+		foreign := p.retries != nil && p.retries.IsForeign(r)
+		if hidden || foreign {
+			continue
+		}
+		if n < i { // writing a pointer is slow during a garbage collection
+			polled[n] = r
+		}
+		n++
+		bytes += size
+	}
+	return polled[:n], bytes
 }
 
 // isBlockedLocked reports whether the partition's records wait for the user.
@@ -109,7 +123,12 @@ func (p *partition) claimNext(limits batching) int {
 		return 0
 	}
 	if p.ledger.Ready() == nil {
-		p.ledger.Add(p.queue.take(n), completion.Key{Ordered: true})
+		taken := p.queue.take(n)
+		if p.snapshots != nil && !p.sizer.finishesLater {
+			p.snapshot = p.snapshots.Take(taken.Records)
+			taken.Records = p.snapshot.Records()
+		}
+		p.ledger.Add(taken, completion.Key{Ordered: true})
 	}
 	p.claimLocked()
 	return n

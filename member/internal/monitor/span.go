@@ -88,16 +88,15 @@ func (set *Set) NewSpan(each bool) *Span {
 	return &Span{set: set, each: each}
 }
 
-// Enter is called before the handler, and returns its arguments. Exit must follow.
-func (s *Span) Enter(ctx context.Context, call *callstate.Call) (context.Context, []*kgo.Record) {
-	if s != nil && !s.each {
-		s.begin(call.Records)
-		ctx, call.Lent = s.Lend(ctx, call.Records)
-	} else {
-		call.Lent = callstate.Lend(ctx, call.Records)
+// Enter is called before the handler, and returns its arguments. snapshot may be nil. Exit must follow.
+func (s *Span) Enter(ctx context.Context, call *callstate.Call, snapshot *callstate.Snapshot) (context.Context, []*kgo.Record) {
+	defer s.setRunning(call)
+	if s == nil || s.each {
+		return ctx, call.Lend(ctx, snapshot)
 	}
-	s.setRunning(call)
-	return ctx, call.Lent.Records()
+	s.begin(call.Records)
+	ctx, loan := s.Lend(ctx, call.Records)
+	return ctx, call.Deliver(loan)
 }
 
 // Exit is called when the handler has returned.

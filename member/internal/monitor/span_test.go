@@ -28,7 +28,7 @@ func TestEachCallIsEndedOnceWithItsOutcome(t *testing.T) {
 		span := set.NewSpan(false)
 		attempt := func(records []*kgo.Record, handled int) {
 			call := &callstate.Call{Records: records}
-			span.Enter(t.Context(), call)
+			span.Enter(t.Context(), call, nil)
 			span.Exit(failed)
 			span.Settled(call, handled, failed)
 		}
