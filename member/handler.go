@@ -69,7 +69,9 @@ func (handle Handler) work() (consume.Work, error) {
 //   - If the call is canceled, only the records marked with Progress count.
 //
 // A wrapper therefore gets short calls, in which Each runs for about 500 ms. A
-// rebalance, pause or shutdown lets such a call finish.
+// rebalance, pause or shutdown lets such a call finish. The first call that uses
+// Each can still be a full batch: with [Config.BatchWait], or if the wrapper did
+// not pass on the partition's first record. Limit it with [Config.MaxBatch].
 //
 // Use a loop instead of Each if handle does not finish a record, for example
 // because it only checks or buffers the record, or writes it in a transaction

@@ -83,7 +83,6 @@ func Sink(cfg SinkConfig, write func(ctx context.Context, records []*kgo.Record)
 		if len(records) == 0 { // a wrapper has filtered them
 			return nil
 		}
-		call.MaxBatch.Store(int64(limits.Records)) // or a revocation would wait for many writes
 		return s.Add(ctx, records, Defer(ctx))
 	}
 }

@@ -42,7 +42,7 @@ type Call struct {
 // Handle then waits until they are done, or ctx is canceled.
 func Handle(ctx context.Context, handle member.Handler, records ...*kgo.Record) Call {
 	state := &callstate.Call{Records: records}
-	acks := &tracker{ctx: ctx, state: state, returned: make(chan struct{})}
+	acks := &tracker{ctx: ctx, state: state, endedFrom: len(records), returned: make(chan struct{})}
 	state.Tracker = acks
 	ctx = context.WithValue(ctx, callstate.Key{}, state)
 

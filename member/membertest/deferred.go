@@ -63,8 +63,9 @@ type tracker struct {
 	state    *callstate.Call
 	returned chan struct{}
 
-	mu   sync.Mutex
-	acks []*ack
+	mu        sync.Mutex
+	acks      []*ack
+	endedFrom int // the first record that would be redelivered
 }
 
 // Defer implements callstate.Tracker.
@@ -78,8 +79,14 @@ func (t *tracker) Defer(ctx context.Context) callstate.Ack {
 	a := &ack{tracker: t, from: scope.From, settled: t.state.Observer(scope.From)}
 	a.ctx, a.cancel = context.WithCancelCause(callstate.WithValues(t.ctx, ctx))
 	t.acks = append(t.acks, a)
+	if a.from >= t.endedFrom {
+		a.end(completion.ErrRedelivered)
+	}
 	return a
 }
+
+// Busy implements callstate.Tracker.
+func (*tracker) Busy() func() { return func() {} }
 
 // Reject implements callstate.Tracker. The handler also returns the error.
 func (*tracker) Reject(error) {}
@@ -88,6 +95,7 @@ func (*tracker) Reject(error) {}
 func (t *tracker) endFrom(index int, cause error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.endedFrom = min(t.endedFrom, index)
 	for _, a := range t.acks {
 		if a.from >= index {
 			a.end(cause)

@@ -1,6 +1,7 @@
 package consume
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -34,11 +35,15 @@ func newAck(ctx context.Context, c *call) callstate.Ack {
 	}
 	c.Deferred.Store(true)
 	a := &ack{work: newExplicitWork(c, deferred, scope), urgent: alreadyClosed}
-	a.work.ack = a
 
 	p := c.lane.of
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if c.returned.Load() { // meanwhile, so the run may be over
+		a.work.Cancel(callstate.ErrNoRecords)
+		return callstate.EndedAck(ctx, callstate.ErrNoRecords)
+	}
+	a.work.ack = a
 	a.ctx, a.cancel = context.WithCancelCause(p.pending.contextLocked(c.run))
 	if c.lease != nil {
 		a.ctx = c.lease.Context(a.ctx)
@@ -62,10 +67,10 @@ func (a *ack) Done(err error) {
 	w := a.work
 	w.call.run.consumer.complete(w.partition(), func() {
 		switch {
+		case a.ctx.Err() != nil: // the user may have dropped the records
+			w.abortLocked(cmp.Or(context.Cause(a.ctx), context.Canceled))
 		case err == nil:
 			w.succeedLocked()
-		case a.ctx.Err() != nil:
-			w.abortLocked(err)
 		default:
 			w.failLocked(err)
 		}

@@ -202,3 +202,39 @@ func TestDeferOutsideAHandlerHasEnded(t *testing.T) {
 		t.Error("got a live Ack, want one that has ended")
 	}
 }
+
+func TestDeferIgnoresDoneAfterItsContextWasCanceled(t *testing.T) {
+	inWorld(t, 2, func(t *testing.T, w *world) {
+		m := w.StartFunc(configure(member.Config{}), func(ctx context.Context, m *member.Member) error {
+			defer m.Close(context.Background())
+			return m.Run(ctx, member.Each(func(ctx context.Context, r *kgo.Record) error {
+				if r.Offset == 0 {
+					return w.deferring(ctx, r)
+				}
+				<-w.ack(0).Context().Done()
+				w.done(0) // the work was dropped
+				return context.Canceled
+			}))
+		})
+		w.want(0, 0)
+		_ = m.Stop()
+		w.want(0)
+	})
+}
+
+// The Ack was made for both records, so its error may be the second one's.
+func TestDeferBlamesNobodyIfTheCallFailedOnSomeOfItsRecords(t *testing.T) {
+	inWorld(t, 2, func(t *testing.T, w *world) {
+		w.Start(skipping(configure(member.Config{BatchWait: time.Millisecond})), func(ctx context.Context, records []*kgo.Record) error {
+			_ = w.deferring(ctx, records[0])
+			if len(records) == 1 {
+				return nil
+			}
+			member.Progress(ctx, 1)
+			return errDown
+		})
+		w.want(0, 0, 1)
+		w.ack(0).Done(member.Permanent(errDown))
+		w.want(0, 0, 1)
+	})
+}

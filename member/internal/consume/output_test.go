@@ -224,3 +224,26 @@ func TestTheContextOfAnEndedCallStopsWritesOnceItsPartitionIsLost(t *testing.T) 
 		}
 	})
 }
+
+func TestDeferEndsWithTheLeaseAndUsesNoAttempt(t *testing.T) {
+	withConsumer(t, Options{Attempts: 1}, func(t *testing.T, f *fixture) {
+		acks := make(chan callstate.Ack, 4)
+		f.run(t, t.Context(), each(func(ctx context.Context, _ *kgo.Record) error {
+			acks <- callstate.Of(ctx).Tracker.Defer(ctx)
+			return nil
+		}))
+		synctest.Wait()
+		f.Suspend(lease.ErrExpired)
+		for range 2 {
+			ack := <-acks
+			if cause := context.Cause(ack.Context()); cause != lease.ErrExpired {
+				t.Errorf("got the cause %v, want ErrExpired", cause)
+			}
+			ack.Done(nil)
+		}
+		synctest.Wait()
+		if position, failures := f.p.Offsets().Position.Offset, f.eventsOf(events.HandlerFailed); len(acks) != 2 || position > 0 || len(failures) > 0 {
+			t.Errorf("got %d redeliveries, position %d and the failures %v; want 2, nothing finished, and none", len(acks), position, failures)
+		}
+	})
+}

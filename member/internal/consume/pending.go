@@ -22,6 +22,7 @@ type pendingState struct {
 
 	awaited bool     // the worker waits for a result
 	expired bool     // the drain has timed out
+	busy    int      // see callstate.Tracker.Busy
 	reports []report // for monitors and membertest, which run without the lock
 
 	unowned unownedFailure // the latest
@@ -134,6 +135,24 @@ func (s *pendingState) drain(r *Run) {
 	})
 	for _, e := range failures {
 		r.consumer.emit(e)
+	}
+	for s.isBusy() {
+		<-p.wake
+	}
+}
+
+func (s *pendingState) isBusy() bool {
+	s.of.mu.Lock()
+	defer s.of.mu.Unlock()
+	return s.busy > 0
+}
+
+func (s *pendingState) addBusy(n int) {
+	s.of.mu.Lock()
+	defer s.of.mu.Unlock()
+	s.busy += n
+	if s.busy == 0 {
+		s.of.notify()
 	}
 }
 

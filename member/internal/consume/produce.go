@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/member/internal/callstate"
+	"github.com/groupkit/groupkit/member/internal/completion"
 )
 
 // Produce implements member.Member.Produce.
@@ -34,7 +35,10 @@ func (co *Consumer) Produce(ctx context.Context, records []*kgo.Record) error {
 	w := newExplicitWork(c, explicitOutput, scope)
 	w.topic = records[0].Topic
 	owned, err := w.beginWrites(scope, len(records))
-	if owned == nil {
+	if err == completion.ErrRedelivered {
+		return nil
+	}
+	if err != nil {
 		return err
 	}
 	promise := func(r *kgo.Record, err error) {

@@ -125,3 +125,45 @@ func TestUnownedOutputThatHoldsACommitIsNamed(t *testing.T) {
 		})
 	}
 }
+
+func TestUnownedOutputOfOnFailureHoldsBackTheSkipOfABatch(t *testing.T) {
+	for name, c := range map[string]struct {
+		produce   func(*kgo.Client, *kgo.Record)
+		committed int64
+	}{
+		"it fails later":      {func(client *kgo.Client, r *kgo.Record) { client.Produce(context.Background(), r, nil) }, 1},
+		"it sees the failure": {func(client *kgo.Client, r *kgo.Record) { client.ProduceSync(context.Background(), r) }, 5},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, 0, func(t *testing.T, w *world) {
+				var m *membertest.Member
+				park := func(context.Context, member.Failure) member.Decision {
+					c.produce(m.Client(), &kgo.Record{Topic: "missing"})
+					return member.Skip
+				}
+				m = w.Start(configure(member.Config{OnFailure: park}), func(_ context.Context, records []*kgo.Record) error {
+					if records[0].Offset == 1 {
+						return member.Permanent(errDown)
+					}
+					return nil
+				})
+				w.fill(5, 0)
+				time.Sleep(2 * time.Minute)
+				w.want(c.committed)
+			})
+		})
+	}
+}
+
+func TestUnownedOutputThatKeepsFailingCostsNoBackoffPerRecord(t *testing.T) {
+	inWorld(t, 100, func(t *testing.T, w *world) {
+		w.failWrites("out", kerr.InvalidRecord, -1)
+		w.run(member.Config{}, func(m *member.Member) member.Handler {
+			return member.Each(func(context.Context, *kgo.Record) error {
+				m.Client().ProduceSync(context.Background(), &kgo.Record{Topic: "out"})
+				return nil
+			})
+		})
+		w.want(100)
+	})
+}

@@ -58,7 +58,7 @@ func (t *task) process() bool {
 func (t *task) resume(result attemptResult) bool {
 	t.span = t.newSpan()
 	defer t.span.Close()
-	result.monitors.Resume(t.span, result.err)
+	result.monitors.Resume(t.span, result.handled, result.err)
 	w := result.failed
 	if result.handled == 0 {
 		t.failureCount = w.call.before
@@ -66,7 +66,7 @@ func (t *task) resume(result attemptResult) bool {
 	if w.kind == explicitOutput {
 		// Brokers reject a producer batch as a whole, so a later record's output may be the cause.
 		t.isolated = true
-		result.blameless = t.attempts+1 >= t.run.cfg.Attempts
+		result.blameless = result.blameless || t.attempts+1 >= t.run.cfg.Attempts
 	}
 	return t.fail(result) && t.attemptAll()
 }
@@ -132,7 +132,7 @@ func (t *task) attempt() attemptResult {
 	c.span = t.span
 	result := c.settle(c.invoke())
 	t.span.Settled(&c.Call, result.handled, result.err)
-	result.monitors.Resume(t.span, result.err)
+	result.monitors.Resume(t.span, result.handled, result.err)
 	t.warnOfDroppedOutput(result)
 	if result.err == nil {
 		return result

@@ -130,13 +130,17 @@ func (t *task) askOnFailure(f *failure) (decision Decision, ok bool) {
 		f.Err = errors.Join(f.Err, err)
 	}
 
+	if decision == Skip {
+		c.awaitUnownedOutput()
+	}
 	result := c.settle(nil)
 	t.warnOfDroppedOutput(result)
 	if decision != Skip { // only a skipped record depends on the unowned output of OnFailure
 		t.run.consumer.complete(t.lane.of, func() { c.chain.Withdraw(t.from) })
 	}
 	if result.failed == nil {
-		return decision, !t.lane.wasMoved()
+		superseded := decision == Skip && result.interrupted // by an earlier failure, which canceled its output
+		return decision, !superseded && !t.lane.wasMoved()
 	}
 	// OnFailure may have tried to save the records itself.
 	mustWrite := decision == DeadLetter && result.failed.kind == explicitOutput

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/completion"
@@ -27,7 +28,7 @@ const (
 // A work is an acknowledgement, or some writes, that a call's records wait for. The partition's lock guards it.
 type work struct {
 	kind    workKind
-	single  bool // it belongs to the current record of Each
+	scope   callstate.Scope
 	aborted bool // it ended through no fault of its own
 	call    *call
 	hold    *completion.Hold[*work] // nil if it holds back nothing
@@ -71,7 +72,7 @@ func newExplicitWork(c *call, kind workKind, scope callstate.Scope) *work {
 // beginLocked holds back the records of a scope. Explicit work is canceled at once if it is not needed.
 func (w *work) beginLocked(scope callstate.Scope) {
 	c := w.call
-	w.single = scope.Single
+	w.scope = scope
 	if w.isExplicit() && c.returned.Load() {
 		w.Cancel(callstate.ErrNoRecords)
 		return
@@ -93,7 +94,7 @@ func (w *work) isAwaited() bool {
 	case clientOutput:
 		return true
 	case unownedOutput:
-		return w.call.Stateful
+		return w.call.Stateful || w.call.skips
 	}
 	return w.call.Stateful || w.call.isolated
 }
@@ -123,7 +124,11 @@ func (w *work) failLocked(err error) {
 		p.pending.unowned = unownedFailure{err: err, chain: chain, number: w.hold.From}
 	}
 	if running := p.call; running != nil {
-		running.doomed.Store(true)
+		end := time.Now()
+		if w.kind == unownedOutput { // it may fail for every record, and each should not need a backoff of its own
+			end = end.Add(shortCall)
+		}
+		running.yieldAt.CompareAndSwap(nil, &end)
 	}
 	p.pending.hurryLocked() // the redelivery waits for earlier work
 	p.pending.settledLocked(chain)
@@ -163,9 +168,14 @@ func (w *work) reportLocked(outcome monitor.Outcome, err error) {
 
 // takeFailureLocked withdraws the records of failed work, and returns the failure as the result of its call.
 func (w *work) takeFailureLocked() attemptResult {
+	// If the handler failed on some of the work's records, the error may be theirs.
+	narrowed := w.isExplicit() && w.hold.To < w.call.from+int64(w.scope.To)
+	if w.kind == unownedOutput {
+		w.call.chain.Excuse()
+	}
 	result := attemptResult{
 		handled: int(w.hold.From - w.call.from), err: w.hold.Err, failed: w,
-		single: w.single, blameless: w.kind == unownedOutput, interrupted: w.aborted,
+		single: w.scope.Single, blameless: w.kind == unownedOutput || narrowed, interrupted: w.aborted,
 	}
 	if w.report != nil && !w.aborted { // the task reports what becomes of the records
 		result.monitors = w.report.monitors
@@ -211,13 +221,13 @@ func (w *work) isLeftToHandlerLocked() bool {
 		return false
 	}
 	if w.kind == unownedOutput {
-		return w.hold.IsPending() && c.chain.WasWithdrawn(w.hold.From)
+		return w.hold.IsPending() && c.chain.IsExcused(w.hold.From)
 	}
 	return true
 }
 
-// beginWrites starts explicit output of n records, and returns the context to write them under. That is nil
-// if they must not be written.
+// beginWrites starts explicit output of n records, and returns the context to write them under. The error
+// is completion.ErrRedelivered if the redelivery of their input will write them, in order.
 func (w *work) beginWrites(scope callstate.Scope, n int) (context.Context, error) {
 	c, p := w.call, w.partition()
 	p.mu.Lock()
@@ -229,8 +239,8 @@ func (w *work) beginWrites(scope callstate.Scope, n int) (context.Context, error
 	case c.Err() != nil:
 		w.abortLocked(c.Err())
 		return nil, cmp.Or(context.Cause(c), c.Err())
-	case w.hold == nil && c.chain.Failed() != nil: // the redelivery writes them, in order
-		return nil, nil
+	case w.hold == nil && c.chain.Failed() != nil:
+		return nil, completion.ErrRedelivered
 	}
 	c.countWritesLocked(w, n)
 	return p.pending.contextLocked(c.run), nil

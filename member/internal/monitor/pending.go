@@ -65,8 +65,8 @@ func (p *Pending) Settle(outcome Outcome) {
 	p.call.end(p.outcome, false)
 }
 
-// Resume makes the call the last one of s, as if it had returned err.
-func (p *Pending) Resume(s *Span, err error) {
+// Resume makes the call the last one of s, as if the handler had returned err after that many records.
+func (p *Pending) Resume(s *Span, handled int, err error) {
 	if p == nil {
 		return
 	}
@@ -80,4 +80,8 @@ func (p *Pending) Resume(s *Span, err error) {
 	s.report = call.report
 	s.unhandle()
 	s.call.Err = err
+	if !s.each { // otherwise the call is only the failed record
+		s.call.Handled = handled
+		s.call.Left -= handled
+	}
 }

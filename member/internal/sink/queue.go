@@ -14,6 +14,7 @@ import (
 // A part is the records of one handler call.
 type part struct {
 	ack      callstate.Ack
+	tracker  callstate.Tracker // of the call
 	arrived  time.Time
 	admitted chan struct{} // closed when it is buffered
 

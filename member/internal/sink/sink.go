@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -54,7 +55,8 @@ func (s *Sink) Add(ctx context.Context, records []*kgo.Record, ack callstate.Ack
 	if cause := context.Cause(ack.Context()); errors.Is(cause, callstate.ErrNoRecords) {
 		return fmt.Errorf("the sink cannot defer its records: %w", cause)
 	}
-	p := &part{ack: ack, arrived: time.Now(), admitted: make(chan struct{}), records: slices.Clone(records)}
+	call := callstate.Of(ctx)
+	p := &part{ack: ack, tracker: call.Tracker, arrived: time.Now(), admitted: make(chan struct{}), records: slices.Clone(records)}
 	var memory int64
 	for _, r := range records {
 		p.bytes += buffer.PayloadOf(r)
@@ -62,8 +64,11 @@ func (s *Sink) Add(ctx context.Context, records []*kgo.Record, ack callstate.Ack
 	}
 	limits := s.queue.limits
 	ack.DueIn(limits.Wait)
-	partsInBatch := min(float64(limits.Records)/float64(len(records)), float64(limits.Bytes)/float64(p.bytes))
-	ack.RaiseLimit(int64(min(pendingBatches*partsInBatch*float64(memory), math.MaxInt64/2)))
+	count := int64(len(records))
+	fitting := max(min(int64(limits.Records), limits.Bytes/max(p.bytes/count, 1)), 1) // such records, in a batch
+	call.MaxBatch.Store(fitting)                                                      // or a revocation would wait for many writes
+	needed := pendingBatches * float64(fitting) * float64(memory/count)
+	ack.RaiseLimit(int64(min(needed, math.MaxInt64/2)))
 
 	s.enqueue(p)
 	return s.awaitRoom(ctx, p)
@@ -75,7 +80,7 @@ func (s *Sink) enqueue(p *part) {
 	s.queue.add(p)
 	if s.alarm == nil {
 		s.alarm = newAlarm()
-		go s.writeAll(s.alarm) // the member waits for its acknowledgements
+		go s.writeAll(s.alarm) // the member waits for its acknowledgements and writes
 	}
 	s.alarm.watch(p.ack.Urgent())
 	if s.queue.isFull() {
@@ -185,14 +190,21 @@ func (s *Sink) writeBatch(b batch) {
 
 // callWrite calls the user's function, with a context that ends with any of the batch's acknowledgements.
 func (s *Sink) callWrite(b batch) error {
-	ctx, cancel := context.WithCancelCause(b.pieces[0].of.ack.Context())
+	first := b.pieces[0].of.ack.Context()
+	derived, cancel := context.WithCancelCause(first)
 	defer cancel(nil)
+	ctx := writeContext{Context: derived, ack: first}
 	records := make([]*kgo.Record, 0, b.records)
 	for _, p := range b.pieces {
 		records = append(records, p.records...)
 		acked := p.of.ack.Context()
 		stop := context.AfterFunc(acked, func() { cancel(context.Cause(acked)) })
 		defer stop()
+		done := p.of.tracker.Busy()
+		defer done()
+		if err := acked.Err(); err != nil { // then the member may not have waited
+			return err
+		}
 	}
 	copies := callstate.Lend(ctx, records) // the originals may be needed for another write
 	for i := range copies {
@@ -200,3 +212,12 @@ func (s *Sink) callWrite(b batch) error {
 	}
 	return safecall.Run("the sink's write function", s.panicked, func() error { return s.write(ctx, records) })
 }
+
+// A writeContext is the context of a write.
+type writeContext struct {
+	context.Context
+	ack context.Context
+}
+
+// Err implements context.Context. Unlike a derived context, that of an acknowledgement reads the lease's clock.
+func (c writeContext) Err() error { return cmp.Or(c.Context.Err(), c.ack.Err()) }

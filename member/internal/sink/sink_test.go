@@ -145,7 +145,7 @@ func TestSinkWaitsBeyondBufferBytesAndStallTimeout(t *testing.T) {
 }
 
 func TestSinkRedeliversNothingInADeploy(t *testing.T) {
-	for name, limits := range map[string]member.SinkConfig{"waiting": {MaxWait: time.Hour}, "a backlog": {MaxRecords: 4}} {
+	for name, limits := range map[string]member.SinkConfig{"waiting": {MaxWait: time.Hour}, "a backlog": {MaxRecords: 4}, "few bytes": {MaxBytes: 400}} {
 		t.Run(name, func(t *testing.T) {
 			withStore(t, func(t *testing.T, s *store) {
 				s.fill(400)
@@ -255,5 +255,26 @@ func TestSinkWorksWithMembertestHandle(t *testing.T) {
 		if got := membertest.Handle(t.Context(), handler, kgo.StringRecord("a")); got.Handled != handled || got.Err != want {
 			t.Errorf("got %d handled and %v, want %d and %v", got.Handled, got.Err, handled, want)
 		}
+	}
+}
+
+func TestSinkWriteIsAwaitedLikeAHandler(t *testing.T) {
+	for lingers, want := range map[time.Duration]error{time.Second: nil, time.Minute: member.ErrAbandoned} {
+		withStore(t, func(t *testing.T, s *store) {
+			returned := make(chan struct{})
+			s.reject = func(ctx context.Context, _ []*kgo.Record) error {
+				defer close(returned)
+				<-ctx.Done()
+				time.Sleep(lingers)
+				return ctx.Err()
+			}
+			s.fill(1)
+			m := s.start(member.Config{}, member.SinkConfig{})
+			time.Sleep(5 * time.Second)
+			if err := m.Stop(); !errors.Is(err, want) || xsync.Closed(returned) != (want == nil) {
+				t.Errorf("got %v and a returned write %t, want %v and %t", err, xsync.Closed(returned), want, want == nil)
+			}
+			<-returned
+		})
 	}
 }
