@@ -9,6 +9,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/inspect/problem"
+	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
 // ToOffsets resets each given partition to its offset, clamped to the partition's offset range.
@@ -18,7 +19,8 @@ func ToOffsets(offsets map[predict.TopicPartition]int64) Position {
 }
 
 // ToGroup resets to the committed offsets of another group of any type. Partitions in which that
-// group has no committed offset are unchanged.
+// group has no committed offset are unchanged. If it uses transact.Run, the offsets of its transactions
+// are copied where they are higher, which requires DESCRIBE on the group GROUP.transact.
 //
 // The fencing tokens of that group's leader and partition owners are copied too, unless the group
 // that is reset has higher tokens, so a renamed group's tokens keep increasing. If either group has
@@ -53,6 +55,12 @@ func (a *Actor) offsetsFrom(ctx context.Context, from *offsetsFrom, requested []
 		for at, commit := range committed {
 			offsets[at] = commit.Offset
 		}
+		ahead, err := a.transactedAhead(ctx, from.group, committed)
+		if err != nil {
+			second := from.group + memberbytes.TransactSuffix
+			return nil, tokens, []inspect.Problem{fetchFailed(err, second, fmt.Sprintf("read the offsets of transactions in the group %q", second))}
+		}
+		maps.Copy(offsets, ahead)
 	}
 	if len(offsets) == 0 {
 		return nil, tokens, []inspect.Problem{{Code: CodeNotCommitted, Target: from.group, Message: whose + "; check the source of the offsets"}}

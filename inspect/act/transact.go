@@ -1,6 +1,7 @@
 package act
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -54,6 +55,43 @@ func (a *Actor) transacted(ctx context.Context, group string, committed map[pred
 		return nil, nil
 	}
 	return stored, err
+}
+
+// transactedAhead returns the offsets in a group's second group from which its members would resume, because they
+// are trusted and higher than the committed ones.
+func (a *Actor) transactedAhead(ctx context.Context, group string, committed map[predict.TopicPartition]Commit) (map[predict.TopicPartition]int64, error) {
+	stored, err := a.transacted(ctx, group, committed)
+	if err = cmp.Or(err, stored.Error()); err != nil {
+		return nil, err
+	}
+	stored.KeepFunc(func(o kadm.OffsetResponse) bool {
+		return o.At > committed[predict.TopicPartition{Topic: o.Topic, Partition: o.Partition}].Offset
+	})
+	if len(stored) == 0 {
+		return nil, nil
+	}
+	topics := slices.Sorted(maps.Keys(stored))
+	admin := kadm.NewClient(a.client)
+	metadata, err := exchange.Await(ctx, func() (kadm.Metadata, error) { return admin.Metadata(ctx, topics...) })
+	if err != nil {
+		return nil, err
+	}
+	ends, err := exchange.Await(ctx, func() (kadm.ListedOffsets, error) { return admin.ListEndOffsets(ctx, topics...) })
+	if err != nil {
+		return nil, err
+	}
+	ahead := map[predict.TopicPartition]int64{}
+	for _, o := range stored.Sorted() {
+		end, exists := ends.Lookup(o.Topic, o.Partition)
+		if end.Err != nil {
+			return nil, end.Err
+		}
+		origin := memberbytes.TopicOffset{Cluster: metadata.Cluster, TopicID: metadata.Topics[o.Topic].ID, Offset: o.At}.Origin(o.Metadata)
+		if exists && o.At <= end.Offset && origin != memberbytes.ForeignOrigin {
+			ahead[predict.TopicPartition{Topic: o.Topic, Partition: o.Partition}] = o.At
+		}
+	}
+	return ahead, nil
 }
 
 // checkTransacted returns a problem if the members would skip the records that a reset moves to. The offsets

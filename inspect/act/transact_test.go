@@ -12,6 +12,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/act"
+	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member"
 )
@@ -83,6 +84,45 @@ func TestALiveRewindThatTransactionsWouldSkipIsRefused(t *testing.T) {
 		}
 		if time.Sleep(20 * time.Second); g.times(1, 10) != 1 {
 			t.Errorf("a record was handled %d times, want once", g.times(1, 10))
+		}
+	})
+}
+
+func TestToGroupCopiesTheOffsetThatTransactionsResumeFrom(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		_, client, _ := newFilledGroup(t)
+		admin := kadm.NewClient(client)
+		metadata, err := admin.Metadata(t.Context(), "orders")
+		if err != nil {
+			t.Fatal(err)
+		}
+		noteOf := func(cluster string) string {
+			return memberbytes.TopicOffset{Cluster: cluster, TopicID: metadata.Topics["orders"].ID, Offset: 4}.Note()
+		}
+		commitWithMetadata(t, client, "orders", 0, 2, "m groupkit.owner=70")
+		for name, c := range map[string]struct {
+			second int64
+			note   string
+			want   int64
+		}{
+			"higher":             {4, noteOf(metadata.Cluster), 4},
+			"without a note":     {4, "", 4},
+			"lower":              {1, "", 2},
+			"of another cluster": {4, noteOf("other"), 2},
+			"past the log end":   {5000, "", 2},
+		} {
+			var stored kadm.Offsets
+			stored.Add(kadm.Offset{Topic: "orders", At: c.second, LeaderEpoch: -1, Metadata: c.note})
+			if err := admin.CommitAllOffsets(t.Context(), "workers.transact", stored); err != nil {
+				t.Fatal(err)
+			}
+			plan, err := act.New(client).PlanReset(t.Context(), "renamed", act.ToGroup("workers"), inOrders(0))
+			if err != nil || len(plan.Errors) > 0 {
+				t.Fatalf("%s: got %v and %v, want a plan", name, err, plan.Errors)
+			}
+			if got := plan.Data.Partitions[0].To.Offset; got != c.want {
+				t.Errorf("%s: got the offset %d, want %d", name, got, c.want)
+			}
 		}
 	})
 }
