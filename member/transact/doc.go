@@ -3,7 +3,8 @@
 // or brokers fail. Each output partition keeps the order of each input partition.
 //
 // Each input partition has its own producer and transactions. A slow partition
-// therefore holds up no other, and a graceful rebalance aborts no transaction.
+// therefore holds up no other, and a graceful rebalance aborts no transaction. A busy
+// member paces its transactions; see [Config].
 //
 // # The second group
 //
@@ -11,14 +12,19 @@
 // named GROUP.transact. The member commits to its own group as usual, which trails
 // by up to Config.CommitInterval. A new owner fences the previous one through the
 // partition's transactional ID, GROUP.transact/TOPIC/PARTITION, and then resumes
-// from the higher of the two offsets.
+// from the higher of the two offsets. It ignores an offset in the second group that
+// was copied from another cluster, or that a tool set past the log end.
 //
 // # Failures
 //
 // A transaction that fails is aborted, and retried with a new producer until it
 // succeeds. If its result is unknown, the offset in the second group decides. Such
 // retries emit member.EventHandlerFailed, but do not count toward Config.Attempts,
-// so an outage never causes a record to be skipped or dead-lettered.
+// so an outage never causes a record to be skipped or dead-lettered. A failure
+// quarters the size of the partition's transactions, and a quick success doubles it.
+//
+// Before transaction version 2 (KIP-890), a delayed request could become part of the
+// next transaction, so the producer is also replaced after it has resent one.
 //
 // An error of the [Transform] affects only its record, as with [member.Each]. If
 // the brokers reject its output as too large or invalid, that is a

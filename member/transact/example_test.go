@@ -13,6 +13,24 @@ import (
 	"github.com/groupkit/groupkit/member/transact"
 )
 
+// Allow more transactions, so that records in many busy partitions wait less.
+func ExampleRunWith() {
+	m, err := member.New(member.Config{
+		Group: "copy", Topics: []string{"in"},
+		Client: []kgo.Opt{kgo.SeedBrokers("localhost:9092"), kgo.FetchIsolationLevel(kgo.ReadCommitted())},
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	cfg := transact.Config{TransactionsPerSecond: 1000}
+	err = transact.RunWith(context.Background(), m, cfg, func(_ context.Context, r *kgo.Record) ([]*kgo.Record, error) {
+		return []*kgo.Record{{Topic: "out", Key: r.Key, Value: r.Value}}, nil
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
 // Copy a topic in upper case, exactly once.
 func ExampleRun() {
 	cluster, err := kfake.NewCluster(kfake.SeedTopics(1, "in", "out")) // stands in for a real cluster

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -15,36 +16,26 @@ import (
 	"github.com/groupkit/groupkit/member/internal/callstate"
 )
 
-const (
-	// A slow transform's output is committed after minCollect, or after collectRatio times the duration
-	// of the last transaction if that is longer. That bounds both the output's delay and the overhead.
-	minCollect   = 100 * time.Millisecond
-	collectRatio = 10
-	// maxCollectBytes bounds the memory of a transform that multiplies its input.
-	maxCollectBytes = 16 << 20
-)
-
 var errNotCommitted = errors.New("the transaction failed")
 
 // A handler is the member.PartitionHandler of one input partition.
 type handler struct {
 	*run
-	partition member.Partition
-	topicID   [16]byte
+	offsets offsetStore
+	turn    turn
+	limit   sizeLimit
 
-	producer *producer     // nil after a failure
-	stored   position      // in the second group; current as long as the producer is not fenced
-	took     time.Duration // the last transaction
-	suspects int64         // each record before this offset gets its own transaction, to find one with rejected output
+	producer *producer // nil after a failure
+	stored   position  // in the second group; current as long as the producer is not fenced
 }
 
-// A position is the offset after a record, and that record's leader epoch. Each is -1 if unknown.
-type position kgo.EpochOffset
-
-// covers reports whether r is before the position. A record with a newer epoch is not: it reuses an offset
-// that was lost in an unclean leader election.
-func (p position) covers(r *kgo.Record) bool {
-	return r.Offset < p.Offset && (p.Epoch < 0 || r.LeaderEpoch <= p.Epoch)
+func newHandler(r *run, partition member.Partition, topicID [16]byte) *handler {
+	return &handler{
+		run:     r,
+		offsets: offsetStore{group: r.group, partition: partition, topicID: topicID, clusterID: r.clusterID},
+		turn:    turn{pacer: r.pacer},
+		limit:   math.MaxInt,
+	}
 }
 
 // Start fences the previous owner. The open function must not, because it runs during a warm-up. The member
@@ -65,7 +56,7 @@ func (h *handler) connect(ctx context.Context) error {
 	if err := ctx.Err(); err != nil { // a former owner must not fence its successor
 		return err
 	}
-	p, err := newProducer(h.run, h.partition, h.topicID)
+	p, err := newProducer(h.run, &h.offsets)
 	if err != nil {
 		return err
 	}
@@ -74,7 +65,8 @@ func (h *handler) connect(ctx context.Context) error {
 		p.close()
 		return err
 	}
-	h.producer, h.stored = p, stored
+	h.producer = p
+	h.stored = stored
 	return nil
 }
 
@@ -91,24 +83,18 @@ func (h *handler) Close(context.Context, error) error {
 	return nil
 }
 
-// A batch is the output that is not committed yet.
-type batch struct {
-	output []*kgo.Record
-	bytes  int64
-	began  time.Time
-	next   position // after the last transformed record
-}
-
 // Handle transforms records before it begins a transaction, so that a slow or failing transform keeps none open.
 func (h *handler) Handle(ctx context.Context, records []*kgo.Record) error {
 	call := callstate.Of(ctx)
 	call.Transacted.Store(true)
+	call.NextDue = h.turn.due
 	if h.producer == nil {
 		if err := h.connect(ctx); err != nil {
 			return callstate.Blameless(err)
 		}
 	}
-	b, finished := batch{began: time.Now()}, 0
+	b := batch{began: time.Now()}
+	finished := 0
 	var failed error
 	err := member.Each(func(recordCtx context.Context, r *kgo.Record) (err error) {
 		defer func() {
@@ -116,11 +102,11 @@ func (h *handler) Handle(ctx context.Context, records []*kgo.Record) error {
 				err = call.Panicked("the transform", value)
 			}
 		}()
-		suspect := r.Offset < h.suspects
 		if err := h.add(recordCtx, &b, r); err != nil {
 			return fmt.Errorf("%w", err) // no commit error wraps this one, unlike context.Canceled
 		}
-		if finished++; !suspect && b.bytes < maxCollectBytes && time.Since(b.began) < max(minCollect, collectRatio*h.took) {
+		finished++
+		if !b.isFull(h.limit) {
 			return nil
 		}
 		err = h.commit(ctx, b)
@@ -129,7 +115,8 @@ func (h *handler) Handle(ctx context.Context, records []*kgo.Record) error {
 		case err == nil:
 			call.Progress(finished)
 		case !errors.Is(err, member.ErrPermanent):
-			failed, err = err, errNotCommitted
+			failed = err
+			return errNotCommitted
 		}
 		return err
 	})(ctx, records)
@@ -159,32 +146,46 @@ func (h *handler) add(ctx context.Context, b *batch, r *kgo.Record) error {
 			o.Topic = h.defaultTopic
 		}
 		o.Context = member.Untracked(context.WithoutCancel(cmp.Or(o.Context, ctx))) // for hooks; see producer.bounded
-		b.output, b.bytes = append(b.output, &o), b.bytes+buffer.SizeOf(&o)
+		b.output = append(b.output, &o)
+		b.bytes += buffer.SizeOf(&o)
+	}
+	if len(output) > 0 {
+		b.inputs++
 	}
 	b.next = next
 	return nil
 }
 
 // commit writes b in a transaction. Without output it needs none, and the member's own commit suffices. Its
-// error is permanent only if b is the output of one suspect.
+// error is permanent only if b was limited to the current record.
 func (h *handler) commit(ctx context.Context, b batch) error {
 	if len(b.output) == 0 {
 		return nil
 	}
+	h.turn.use()
 	began := time.Now()
-	err := h.producer.commit(ctx, b.output, b.next)
-	if err == nil {
-		h.stored, h.took = b.next, time.Since(began)
-		h.committed.Store(true)
+	if err := h.producer.commit(ctx, b.output, b.next); err != nil {
+		return h.abort(ctx, b, err)
+	}
+	h.stored = b.next
+	h.limit.succeeded(b.inputs, time.Since(began), h.timeout)
+	h.committed.Store(true)
+	if !h.producer.requests.mayLeak() {
 		return nil
 	}
-	// Abort now, because an open transaction blocks the readers of the output. Handle repeats a failed attempt.
-	_ = h.connect(ctx)
-	if errors.Is(err, errRejected) {
-		if b.next.Offset <= h.suspects {
-			return member.Permanent(err)
-		}
-		h.suspects = b.next.Offset
+	if err := h.connect(ctx); err != nil { // the new epoch fences the late request
+		return callstate.Blameless(err)
 	}
+	return nil
+}
+
+// abort ends the transaction of b, which has failed with err, and returns the error for the member.
+func (h *handler) abort(ctx context.Context, b batch, err error) error {
+	// An open transaction blocks the readers of the output. Handle repeats a failed attempt.
+	_ = h.connect(ctx)
+	if errors.Is(err, errRejected) && h.limit == 1 {
+		return member.Permanent(err)
+	}
+	h.limit.failed(b.inputs)
 	return callstate.Blameless(h.stopIfDenied(err))
 }

@@ -6,6 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/testutil/leaktest"
+	"github.com/groupkit/groupkit/member"
+	"github.com/groupkit/groupkit/member/membertest"
 )
 
 func TestMain(m *testing.M) { leaktest.VerifyTestMain(m) }
@@ -27,4 +29,17 @@ func TestAPositionCoversOnlyTheRecordsThatItWasCommittedFor(t *testing.T) {
 			t.Errorf("%s: got %t, want %t", name, got, test.want)
 		}
 	}
+}
+
+func TestHooksOfTheMemberDoNotSeeTheProducers(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, k *membertest.Kafka) {
+		m, err := member.New(member.Config{Group: "g", Topics: []string{"in"}, Client: k.Client()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer m.Close(t.Context())
+		if got := userBrokerHooks(m.Client()); len(got) > 0 {
+			t.Errorf("got the hooks %#v, want none", got)
+		}
+	})
 }

@@ -11,33 +11,32 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/groupkit/groupkit/internal/kgox"
-	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/sideclient"
-	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/internal/buffer"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // A producer writes the transactions of one input partition. It must be closed after any error.
 type producer struct {
-	run       *run
-	client    *kgo.Client
-	close     func()
-	id        string
-	partition member.Partition
-	topicID   [16]byte
+	run         *run
+	client      *kgo.Client
+	close       func()
+	offsets     *offsetStore
+	requests    *requestWatch
+	coordinator legacyCoordinator
 }
 
-func newProducer(r *run, partition member.Partition, topicID [16]byte) (*producer, error) {
-	id := fmt.Sprintf("%s/%s/%d", r.group, partition.Topic, partition.Number)
-	client, err := r.newClient(id)
+func newProducer(r *run, offsets *offsetStore) (*producer, error) {
+	requests := new(requestWatch)
+	client, err := r.newClient(offsets.transactionalID(), requests)
 	if err != nil {
 		return nil, err
 	}
-	return &producer{run: r, client: client, close: sync.OnceFunc(client.Close), id: id, partition: partition, topicID: topicID}, nil
+	return &producer{
+		run: r, client: client, close: sync.OnceFunc(client.Close), offsets: offsets, requests: requests,
+		coordinator: legacyCoordinator{client: client, group: r.group},
+	}, nil
 }
 
 // bounded calls f, and closes the producer if ctx is canceled or the transaction timeout passes first. kgo
@@ -58,7 +57,7 @@ func (p *producer) bounded(ctx context.Context, doing string, f func(context.Con
 	case errors.Is(err, kerr.GroupAuthorizationFailed):
 		err = &aclError{err, fmt.Sprintf("READ on the group %q", p.run.group)}
 	}
-	return fmt.Errorf("the producer %q cannot %s: %w", p.id, doing, err)
+	return fmt.Errorf("the producer %q cannot %s: %w", p.offsets.transactionalID(), doing, err)
 }
 
 // An aclError is a request that the brokers denied.
@@ -83,46 +82,17 @@ func (p *producer) fence(ctx context.Context) (stored position, err error) {
 			return err
 		}
 		return retry(ctx, func() (err error) {
-			stored, err = p.fetchPosition(ctx)
+			stored, err = p.offsets.load(ctx, p.client)
 			return err
 		})
 	})
 	return stored, err
 }
 
-// fetchPosition requests only its own partition, because the others have open transactions.
-func (p *producer) fetchPosition(ctx context.Context) (position, error) {
-	none := position{Epoch: -1, Offset: -1}
-	req := kmsg.NewPtrOffsetFetchRequest()
-	req.Group, req.RequireStable = p.run.group, true
-	req.Topics = []kmsg.OffsetFetchRequestTopic{{Topic: p.partition.Topic, Partitions: []int32{p.partition.Number}}}
-	resp, err := req.RequestWith(ctx, p.client)
-	switch {
-	case err != nil:
-		return none, err
-	case resp.ErrorCode == kerr.GroupIDNotFound.Code:
-		return none, nil
-	case resp.ErrorCode != 0:
-		return none, kerr.ErrorForCode(resp.ErrorCode)
-	case len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1:
-		return none, errIncomplete
-	}
-	stored := resp.Topics[0].Partitions[0]
-	if stored.Metadata != nil && p.topicID != [16]byte{} && p.at(stored.Offset).Contradicts(*stored.Metadata) {
-		return none, kerr.ErrorForCode(stored.ErrorCode) // the offset belongs to a deleted topic
-	}
-	return position{Epoch: stored.LeaderEpoch, Offset: stored.Offset}, kerr.ErrorForCode(stored.ErrorCode)
-}
-
-var errIncomplete = errors.New("the coordinator's response does not contain the partition")
-
-func (p *producer) at(offset int64) memberbytes.TopicOffset {
-	return memberbytes.TopicOffset{Cluster: kgox.ClusterID(p.run.client), TopicID: p.topicID, Offset: offset}
-}
-
 // commit writes output and next in one transaction. After an error, the transaction may be open or committed.
 func (p *producer) commit(ctx context.Context, output []*kgo.Record, next position) error {
 	return p.bounded(ctx, "commit a transaction", func(ctx context.Context) error {
+		p.requests.begin()
 		if err := p.client.BeginTransaction(); err != nil {
 			return err
 		}
@@ -173,45 +143,30 @@ func (p *producer) write(ctx context.Context, output []*kgo.Record) (n int, fail
 	return n, failed
 }
 
-// addPosition adds a commit to the open transaction. kgo does that only for a group that it has joined.
+// addPosition adds a commit to the open transaction, in the protocol that kgo has used for its output.
 func (p *producer) addPosition(ctx context.Context, next position) error {
-	id, epoch, err := p.client.ProducerID(ctx)
-	if err != nil {
-		return err
+	if !p.requests.legacy.Load() {
+		return retry(ctx, func() error { return p.offsets.save(ctx, p.client, p.client, next) })
 	}
-	err = retry(ctx, func() error {
-		req := kmsg.AddOffsetsToTxnRequest{TransactionalID: p.id, ProducerID: id, ProducerEpoch: epoch, Group: p.run.group}
-		resp, err := req.RequestWith(ctx, p.client)
-		if err != nil {
-			return err
-		}
-		return kerr.ErrorForCode(resp.ErrorCode)
-	})
-	if err != nil {
+	if err := retry(ctx, func() error { return p.offsets.addGroup(ctx, p.client) }); err != nil {
 		return err
 	}
 	return retry(ctx, func() error {
-		req := kmsg.NewPtrTxnOffsetCommitRequest()
-		req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Group = p.id, id, epoch, p.run.group
-		req.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: p.partition.Topic, TopicID: p.topicID, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{
-			{Partition: p.partition.Number, Offset: next.Offset, LeaderEpoch: next.Epoch, Metadata: new(p.at(next.Offset).Note())},
-		}}}
-		resp, err := req.RequestWith(ctx, p.client)
+		err := p.offsets.save(ctx, p.client, &p.coordinator, next)
 		if err != nil {
-			return err
+			p.coordinator.forget()
 		}
-		if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-			return errIncomplete
-		}
-		return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
+		return err
 	})
 }
 
-// retry repeats a request while a coordinator is loading, or is completing the previous transaction.
+// retry repeats a request after a broken connection, and while a coordinator is loading or is completing the
+// previous transaction.
 func retry(ctx context.Context, request func() error) error {
 	for delay := 5 * time.Millisecond; ; delay = min(2*delay, time.Second) {
 		err := request()
-		if !kerr.IsRetriable(err) && !errors.Is(err, kerr.ConcurrentTransactions) || !xsync.Sleep(ctx, delay) {
+		transient := kerr.IsRetriable(err) || errors.Is(err, kerr.ConcurrentTransactions) || kgo.IsRetryableBrokerErr(err)
+		if !transient || !xsync.Sleep(ctx, delay) {
 			return err
 		}
 	}

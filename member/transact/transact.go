@@ -1,6 +1,7 @@
 package transact
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/sideclient"
 	"github.com/groupkit/groupkit/member"
+	"github.com/groupkit/groupkit/member/internal/callstate"
 )
 
 // A Transform returns the output for one input record, which may be empty. An
@@ -23,7 +25,8 @@ import (
 // gets a copy of the record, as a [member.Handler] does. It may be called more than
 // once for a record, so only its output is exactly once, not its side effects. It
 // must not change the bytes of records that it has returned. A panic counts as an error.
-// In a Transform, [member.Progress] only restarts the stall timer.
+// In a Transform, [member.Progress] only restarts the stall timer, and [member.Defer] and
+// [member.Member.Produce] stop the member, because their work would be outside the transaction.
 type Transform func(ctx context.Context, record *kgo.Record) ([]*kgo.Record, error)
 
 // Run transforms the member's records, and writes the output in transactions. It
@@ -36,21 +39,43 @@ type Transform func(ctx context.Context, record *kgo.Record) ([]*kgo.Record, err
 // transaction has succeeded. It needs WRITE on the transactional IDs with the prefix
 // GROUP.transact/, and READ on the group GROUP.transact.
 //
-// The producers take the brokers, security settings, produce hooks, partitioner,
+// The producers take the brokers, security settings, produce and broker hooks, partitioner,
 // compression, batch size and timeouts from Config.Client. They always use acks=all,
 // and flush at once.
 //
 // [member.Member.Seek] cannot repeat output: all records before the last committed
 // transaction's offset are skipped.
+//
+// Call Run right after [member.New]. Until then, the member does not know of the second group.
 func Run(ctx context.Context, m *member.Member, transform Transform) error {
-	r := newRun(m.Client(), transform)
-	if err := r.check(); err != nil {
+	return RunWith(ctx, m, Config{}, transform)
+}
+
+// Config holds the options of [RunWith]. The zero value selects the defaults.
+type Config struct {
+	// TransactionsPerSecond paces the member's transactions. Below that rate, output is
+	// committed at once. Above it, the partitions take turns and their transactions grow, so a
+	// record waits for up to (busy partitions ÷ TransactionsPerSecond) seconds. A partition with a
+	// full batch or queue does not wait.
+	//
+	// The default is 240. Raise it for lower latency, at a higher cost for the brokers;
+	// math.MaxInt turns pacing off.
+	TransactionsPerSecond int
+}
+
+const defaultTransactionsPerSecond = 240
+
+// RunWith is [Run] with options.
+func RunWith(ctx context.Context, m *member.Member, cfg Config, transform Transform) error {
+	r := newRun(m.Client(), cfg, transform)
+	if err := r.check(cfg); err != nil {
 		return errors.Join(err, m.Close(context.WithoutCancel(ctx)))
 	}
 	ctx, r.stop = context.WithCancelCause(ctx)
 	defer r.stop(nil)
+	ctx = context.WithValue(ctx, callstate.TransactedKey{}, r.client)
 	err := m.RunPartitions(ctx, func(ctx context.Context, p member.Partition) (member.PartitionHandler, error) {
-		return &handler{run: r, partition: p, topicID: member.TopicID(ctx)}, nil
+		return newHandler(r, p, member.TopicID(ctx)), nil
 	})
 	if denied, ok := errors.AsType[*aclError](context.Cause(ctx)); ok {
 		return errors.Join(denied, err)
@@ -66,6 +91,8 @@ type run struct {
 	defaultTopic string
 	redirects    bool          // kgo.DefaultProduceTopicAlways
 	timeout      time.Duration // of a transaction
+	brokerHooks  []kgo.Hook
+	pacer        *pacer
 
 	committed  atomic.Bool  // a transaction has succeeded
 	writeBytes atomic.Int64 // the most that a producer writes at once; lowered if a topic rejects kgo's batches
@@ -80,21 +107,28 @@ func (r *run) stopIfDenied(err error) error {
 	return err
 }
 
-func newRun(client *kgo.Client, transform Transform) *run {
+func (r *run) clusterID() string { return kgox.ClusterID(r.client) }
+
+func newRun(client *kgo.Client, cfg Config, transform Transform) *run {
 	r := &run{
 		client: client, transform: transform,
 		group:        kgox.SettingsOf(client).Group + memberbytes.TransactSuffix,
 		defaultTopic: kgox.Value[string](client, kgo.DefaultProduceTopic),
 		timeout:      kgox.Value[time.Duration](client, kgo.TransactionTimeout),
 		redirects:    kgox.Value[bool](client, kgo.DefaultProduceTopicAlways),
+		brokerHooks:  userBrokerHooks(client),
+		pacer:        newPacer(cmp.Or(cfg.TransactionsPerSecond, defaultTransactionsPerSecond)),
 	}
 	r.writeBytes.Store(math.MaxInt64)
 	return r
 }
 
 // check returns all mistakes that RunPartitions would not find.
-func (r *run) check() error {
+func (r *run) check(cfg Config) error {
 	var errs []error
+	if cfg.TransactionsPerSecond < 0 {
+		errs = append(errs, fmt.Errorf("invalid transact.Config.TransactionsPerSecond %d: use a positive rate, or 0 for the default", cfg.TransactionsPerSecond))
+	}
 	if r.transform == nil {
 		errs = append(errs, errors.New("the transform is nil: pass one to transact.Run"))
 	}
@@ -109,8 +143,8 @@ func (r *run) check() error {
 	return errors.Join(errs...)
 }
 
-func (r *run) newClient(transactionalID string) (*kgo.Client, error) {
-	return sideclient.New(r.client, sideclient.ProduceHooks(r.client),
+func (r *run) newClient(transactionalID string, hooks ...kgo.Hook) (*kgo.Client, error) {
+	return sideclient.New(r.client, sideclient.ProduceHooks(r.client), kgo.WithHooks(r.brokerHooks...), kgo.WithHooks(hooks...),
 		kgo.TransactionalID(transactionalID), kgo.TransactionTimeout(r.timeout),
 		kgo.MetadataMinAge(100*time.Millisecond)) // kgo retries a rejected write only after a metadata refresh
 }

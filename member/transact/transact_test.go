@@ -72,13 +72,15 @@ func (p *pipeline) send(n int) {
 	p.ProduceRecords(records...)
 }
 
-func (p *pipeline) admin() *kadm.Client {
+func (p *pipeline) admin() *kadm.Client { return kadm.NewClient(p.client()) }
+
+func (p *pipeline) client() *kgo.Client {
 	client, err := kgo.NewClient(p.Client()...)
 	if err != nil {
 		p.t.Fatal(err)
 	}
 	p.t.Cleanup(client.Close)
-	return kadm.NewClient(client)
+	return client
 }
 
 func (p *pipeline) commit(group string, offset int64, metadata string) {
@@ -184,6 +186,9 @@ func TestASlowTransformsOutputDoesNotWaitForItsBatch(t *testing.T) {
 func TestFailedTransactionsAreRepeated(t *testing.T) {
 	for _, key := range []kmsg.Key{kmsg.Produce, kmsg.AddOffsetsToTxn, kmsg.TxnOffsetCommit, kmsg.EndTxn} {
 		for _, c := range []struct{ applied, beforeKIP890 bool }{{false, false}, {true, false}, {false, true}, {true, true}} {
+			if key == kmsg.AddOffsetsToTxn && !c.beforeKIP890 {
+				continue // the request is not sent
+			}
 			t.Run(fmt.Sprintf("%s/%+v", key.Name(), c), func(t *testing.T) {
 				test(t, 1, func(t *testing.T, p *pipeline) {
 					cfg := config(kgo.TransactionTimeout(3 * time.Second))
@@ -269,8 +274,7 @@ func TestStartResumesFromTheHigherOffset(t *testing.T) {
 				if _, err := p.admin().DeleteRecords(t.Context(), kadm.Offsets{"in": {0: {Topic: "in", At: c.logStart}}}); err != nil {
 					t.Fatal(err)
 				}
-				p.start(config(kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd())), forward)
-				time.Sleep(time.Minute) // WaitCommitted could return on the commit of the reset offset
+				p.start(config(kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd())), forward).WaitCommitted()
 				if got := p.Committed("g", "in")[0]; got != 5 {
 					t.Errorf("got the committed offset %d, want 5", got)
 				}
@@ -477,9 +481,9 @@ func TestMisuseIsReportedAtTheStart(t *testing.T) {
 // Only a commit needs READ on the second group.
 func TestAMissingGroupACLEndsTheRun(t *testing.T) {
 	test(t, 1, func(t *testing.T, p *pipeline) {
-		p.Fake().ControlKey(int16(kmsg.AddOffsetsToTxn), func(req kmsg.Request) (kmsg.Response, error, bool) {
-			resp := req.ResponseKind().(*kmsg.AddOffsetsToTxnResponse)
-			resp.ErrorCode = kerr.GroupAuthorizationFailed.Code
+		p.Fake().ControlKey(int16(kmsg.TxnOffsetCommit), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			resp := req.ResponseKind().(*kmsg.TxnOffsetCommitResponse)
+			resp.Topics = []kmsg.TxnOffsetCommitResponseTopic{{Partitions: []kmsg.TxnOffsetCommitResponseTopicPartition{{ErrorCode: kerr.GroupAuthorizationFailed.Code}}}}
 			return resp, nil, true
 		})
 		p.send(1)

@@ -15,36 +15,47 @@ const (
 
 // batching says how many queued records make one handler call.
 type batching struct {
-	records int           // at most; if 0, bytes is the limit
-	bytes   int64         // at most, as sent without compression, unless one poll returned more
-	wait    time.Duration // for a full batch, from when the oldest record was queued
-	learned int           // a further limit on records; 0 if there is none
+	records int              // at most; if 0, bytes is the limit
+	bytes   int64            // at most, as sent without compression, unless one poll returned more
+	wait    time.Duration    // for a full batch, from when the oldest record was queued
+	learned int              // a further limit on records; 0 if there is none
+	paced   func() time.Time // see callstate.Call.NextDue; may be nil
 }
 
 // limit returns how many of n records a call may take.
 func (b batching) limit(n int) int { return min(n, cmp.Or(b.records, n), cmp.Or(b.learned, n)) }
 
+// due returns when a batch that is not full gets its call, if its oldest record was queued at the given time.
+func (b batching) due(queued time.Time) time.Time {
+	due := queued.Add(b.wait)
+	if b.paced != nil && b.paced().After(due) {
+		return b.paced()
+	}
+	return due
+}
+
 // A callSizer learns from a partition's calls how many records the next one should get. The partition's lock
 // guards it.
 type callSizer struct {
 	called        bool
-	known         bool // a call has succeeded or used Each, so it showed whether the handler wraps Each
-	each          bool // the last call used Each
-	transacted    bool // see callstate.Call.Transacted
-	finishesLater bool // the last call left records unfinished, so its snapshot could not be reused
-	limit         int  // 0 if there is none
+	known         bool             // a call has succeeded or used Each, so it showed whether the handler wraps Each
+	each          bool             // the last call used Each
+	paced         func() time.Time // see callstate.Call.NextDue
+	finishesLater bool             // the last call left records unfinished, so its snapshot could not be reused
+	limit         int              // 0 if there is none
 }
 
 // next returns the limits of the next call.
 func (s *callSizer) next(r *Run) batching {
 	monitorsNeedKind := r.cfg.Monitors != nil && !s.called
-	mayWrapEach := !s.known && !r.direct && r.cfg.BatchWait == 0
+	mayWrapEach := !s.known && !r.direct && !r.transacted && r.cfg.BatchWait == 0
 	if monitorsNeedKind || mayWrapEach {
 		return batching{records: 1}
 	}
 	limits := batching{records: r.cfg.MaxBatch, bytes: int64(r.consumer.fetcher.PartitionBytes()), wait: r.cfg.BatchWait, learned: s.limit}
-	if s.transacted { // fewer, larger transactions are faster
+	if r.transacted { // fewer, larger transactions are faster
 		limits.bytes = math.MaxInt32
+		limits.paced = s.paced
 	}
 	return limits
 }
@@ -54,7 +65,7 @@ func (s *callSizer) observe(c *call, err error) {
 	s.called = true
 	s.each = c.Single.Load()
 	s.known = s.known || s.each || err == nil
-	s.transacted = c.Transacted.Load()
+	s.paced = c.NextDue
 	if wanted := int(c.MaxBatch.Load()); wanted > 0 {
 		s.limit = wanted
 	}

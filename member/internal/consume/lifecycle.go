@@ -74,8 +74,17 @@ func (d drivenPartition) Bind(b lifecycle.Binding) {
 func (d drivenPartition) Claim(ctx context.Context) (lifecycle.Claim, error) {
 	co, p := d.run.consumer, d.p
 	resolvedLate := co.starts.resolveLate(ctx, []*partition{p}, false)
-	if position := p.Offsets().Position.Offset; resolvedLate && position >= 0 {
+	p.mu.Lock()
+	position := p.positionLocked().Offset
+	guessed := p.offsets.isHeld()
+	p.offsets.holdGuess(guessed)
+	topicID := p.offsets.topicID
+	p.mu.Unlock()
+	if resolvedLate && position >= 0 {
 		co.seek(p, position) // kgo may resolve another offset
+	}
+	if guessed {
+		return lifecycle.Claim{TopicID: topicID, Guessed: true}, nil
 	}
 	gap := p.isOutOfRange()
 	offsets := p.Offsets()
@@ -90,11 +99,27 @@ func (d drivenPartition) Claim(ctx context.Context) (lifecycle.Claim, error) {
 	member, _ := co.client.GroupMetadata()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return lifecycle.Claim{Member: member, Token: token, TopicID: p.offsets.topicID, Guessed: p.offsets.guessed}, nil
+	return lifecycle.Claim{Member: member, Token: token, TopicID: p.offsets.topicID}, nil
 }
 
 func (d drivenPartition) Exceed(ctx context.Context, token int64) {
 	d.run.cfg.Commits.Exceed(ctx, d.p, token)
+}
+
+func (d drivenPartition) ReplaceGuess(ctx context.Context, offset int64) error {
+	p := d.p
+	d.run.consumer.starts.startFrom(ctx, p, offset)
+	p.mu.Lock()
+	err := ctx.Err() // a revocation cancels ctx under this lock, and may have prevented the seek
+	if err == nil && p.gate.outOfRange == nil {
+		p.offsets.holdGuess(false)
+	}
+	p.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	_, err = d.Claim(ctx)
+	return err
 }
 
 func (d drivenPartition) StartFrom(ctx context.Context, offset int64) {

@@ -25,7 +25,7 @@ func (p *partition) Offsets() commit.Offsets {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	position := p.positionLocked()
-	if p.binding.holdsCommit(p.drain.closing) {
+	if p.binding.holdsCommit(p.drain.closing) || p.offsets.isHeld() {
 		position = p.offsets.committed
 	}
 	return commit.Offsets{

@@ -157,14 +157,16 @@ func (p *partition) nextLocked(limits batching) int {
 	}
 	n, full := p.queue.measure(limits)
 	partial := limits.wait > 0 && !full
-	due := p.queue.oldest().queued.Add(limits.wait)
+	mayWait := partial || (limits.paced != nil && !full)
 	if p.drain.closing {
 		if !p.drain.offer(partial) {
 			return 0
 		}
-	} else if partial && !p.fetch.IsPaused() && time.Now().Before(due) {
-		p.queue.waitUntil(due)
-		return 0
+	} else if mayWait && !p.fetch.IsPaused() {
+		if due := limits.due(p.queue.oldest().queued); time.Now().Before(due) {
+			p.queue.waitUntil(due)
+			return 0
+		}
 	}
 	return p.dueLocked(n)
 }

@@ -208,6 +208,9 @@ func (t *task) fail(result attemptResult) bool {
 	if result.single && !moved {
 		f.Records = t.records[:1]
 	}
+	if errors.Is(f.Err, callstate.ErrTopicDeleted) && !t.run.isHalted() {
+		t.run.poller.TopicDeleted(f.Topic)
+	}
 	t.emit(f.event(events.HandlerFailed, number, f.Err))
 
 	switch {

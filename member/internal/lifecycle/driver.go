@@ -33,10 +33,13 @@ type Partition interface {
 	// Bind sets the partition's handler. The partition cancels the binding when it is lost or the lease ends, and
 	// until StartFrom returns also when it is revoked or the run is halted.
 	Bind(Binding)
-	// Claim stores a fencing token.
+	// Claim stores a fencing token, unless the position is guessed.
 	Claim(context.Context) (Claim, error)
 	// Exceed makes the next token greater than the given one.
 	Exceed(ctx context.Context, token int64)
+	// ReplaceGuess moves from a guessed position to the offset that Start returned, and stores the result
+	// with a fencing token.
+	ReplaceGuess(ctx context.Context, offset int64) error
 	// StartFrom moves to the offset that Start returned, and marks the handler as started.
 	StartFrom(ctx context.Context, offset int64)
 	// Work handles records until the partition is revoked, the run is halted or the binding is canceled.
@@ -176,6 +179,12 @@ func (d *Driver) start(handler Handler, binding Binding) error {
 	}
 	if err != nil {
 		return fmt.Errorf("the partition handler's Start failed: %w", err)
+	}
+	if claim.Guessed {
+		if err := d.partition.ReplaceGuess(ctx, offset); err != nil {
+			return err
+		}
+		offset = -1 // the committed offset
 	}
 	d.partition.StartFrom(ctx, offset)
 	return nil

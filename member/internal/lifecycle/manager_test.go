@@ -59,16 +59,17 @@ type fixture struct {
 func (f *fixture) Lease() (*lease.Lease, error)  { return f.lease, nil }
 func (f *fixture) CheckLease(*lease.Lease) error { return nil }
 
-func (f *fixture) ID() kgox.TopicPartition              { return owned }
-func (f *fixture) Revoked() <-chan struct{}             { return f.revoked }
-func (f *fixture) Expired() <-chan struct{}             { return f.expired }
-func (f *fixture) SetStarting(*Instance)                {}
-func (f *fixture) AwaitLease() *lease.Lease             { return f.lease }
-func (f *fixture) Bind(b Binding)                       { f.binding = b }
-func (f *fixture) Claim(context.Context) (Claim, error) { return Claim{}, nil }
-func (f *fixture) Exceed(context.Context, int64)        {}
-func (f *fixture) StartFrom(context.Context, int64)     { f.calls = append(f.calls, "start") }
-func (f *fixture) Unbind()                              { f.calls = append(f.calls, "unbind") }
+func (f *fixture) ID() kgox.TopicPartition                   { return owned }
+func (f *fixture) Revoked() <-chan struct{}                  { return f.revoked }
+func (f *fixture) Expired() <-chan struct{}                  { return f.expired }
+func (f *fixture) SetStarting(*Instance)                     {}
+func (f *fixture) AwaitLease() *lease.Lease                  { return f.lease }
+func (f *fixture) Bind(b Binding)                            { f.binding = b }
+func (f *fixture) Claim(context.Context) (Claim, error)      { return Claim{}, nil }
+func (f *fixture) Exceed(context.Context, int64)             {}
+func (f *fixture) ReplaceGuess(context.Context, int64) error { return nil }
+func (f *fixture) StartFrom(context.Context, int64)          { f.calls = append(f.calls, "start") }
+func (f *fixture) Unbind()                                   { f.calls = append(f.calls, "unbind") }
 
 func (f *fixture) Work() {
 	select {

@@ -1,0 +1,41 @@
+package transact
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const (
+	// maxCollectTime bounds the delay of a slow transform's output.
+	maxCollectTime = time.Second
+	// maxCollectBytes bounds the memory of a transform that multiplies its input.
+	maxCollectBytes = 16 << 20
+)
+
+// A batch is the output that is not committed yet.
+type batch struct {
+	output []*kgo.Record
+	inputs int // the records that have output
+	bytes  int64
+	began  time.Time
+	next   position // after the last transformed record
+}
+
+func (b *batch) isFull(limit sizeLimit) bool {
+	return b.inputs >= int(limit) || b.bytes >= maxCollectBytes || time.Since(b.began) >= maxCollectTime
+}
+
+// A sizeLimit is the most input records in one of a partition's transactions. Shrinking it both fits transactions
+// into their timeout under a quota, and isolates a record whose output is rejected.
+type sizeLimit int
+
+// failed shrinks the limit after a transaction of that many records.
+func (l *sizeLimit) failed(inputs int) { *l = sizeLimit(max(inputs/4, 1)) }
+
+// succeeded allows twice as many records, if they would take less than half the timeout.
+func (l *sizeLimit) succeeded(inputs int, took, timeout time.Duration) {
+	if took < timeout/4 {
+		*l = max(*l, sizeLimit(2*inputs))
+	}
+}

@@ -1,0 +1,206 @@
+package transact
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member"
+	"github.com/groupkit/groupkit/member/internal/callstate"
+)
+
+// A position is the offset after a record, and that record's leader epoch. Each is -1 if unknown.
+type position kgo.EpochOffset
+
+var noPosition = position{Epoch: -1, Offset: -1}
+
+// covers reports whether r is before the position. A record with a newer epoch is not: it reuses an offset
+// that was lost in an unclean leader election.
+func (p position) covers(r *kgo.Record) bool {
+	return r.Offset < p.Offset && (p.Epoch < 0 || r.LeaderEpoch <= p.Epoch)
+}
+
+var errIncomplete = errors.New("the broker's response does not contain the partition")
+
+// An offsetStore reads and writes one input partition's position in the second group, through the client of
+// its current producer.
+type offsetStore struct {
+	group     string
+	partition member.Partition
+	topicID   [16]byte
+	clusterID func() string
+
+	pastEnd int64 // a stored offset that was past the log end, and stays untrusted when the log grows
+}
+
+func (s *offsetStore) transactionalID() string {
+	return fmt.Sprintf("%s/%s/%d", s.group, s.partition.Topic, s.partition.Number)
+}
+
+func (s *offsetStore) at(offset int64) memberbytes.TopicOffset {
+	return memberbytes.TopicOffset{Cluster: s.clusterID(), TopicID: s.topicID, Offset: offset}
+}
+
+// load returns the stored position, or noPosition if it cannot be trusted.
+func (s *offsetStore) load(ctx context.Context, client *kgo.Client) (position, error) {
+	stored, metadata, err := s.fetch(ctx, client)
+	if err != nil || stored.Offset < 0 {
+		return noPosition, s.checkDeleted(ctx, client, err)
+	}
+	switch s.at(stored.Offset).Origin(metadata) {
+	case memberbytes.LocalOrigin: // if the log was truncated since, its epoch shows which records are new
+		return stored, nil
+	case memberbytes.ForeignOrigin:
+		return noPosition, nil
+	}
+	if stored.Offset > 0 && stored.Offset == s.pastEnd {
+		return noPosition, nil
+	}
+	end, err := s.logEnd(ctx, client)
+	if err != nil {
+		return noPosition, s.checkDeleted(ctx, client, err)
+	}
+	if stored.Offset > end {
+		s.pastEnd = stored.Offset
+		return noPosition, nil
+	}
+	return stored, nil
+}
+
+// fetch requests only its own partition, because the others have open transactions.
+func (s *offsetStore) fetch(ctx context.Context, client *kgo.Client) (_ position, metadata string, _ error) {
+	req := kmsg.NewPtrOffsetFetchRequest()
+	req.Group = s.group
+	req.RequireStable = true
+	req.Topics = []kmsg.OffsetFetchRequestTopic{{Topic: s.partition.Topic, Partitions: []int32{s.partition.Number}}}
+	resp, err := req.RequestWith(ctx, client)
+	switch {
+	case err != nil:
+		return noPosition, "", err
+	case resp.ErrorCode == kerr.GroupIDNotFound.Code:
+		return noPosition, "", nil
+	case resp.ErrorCode != 0:
+		return noPosition, "", kerr.ErrorForCode(resp.ErrorCode)
+	case len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1:
+		return noPosition, "", errIncomplete
+	}
+	stored := resp.Topics[0].Partitions[0]
+	if stored.Metadata != nil {
+		metadata = *stored.Metadata
+	}
+	return position{Epoch: stored.LeaderEpoch, Offset: stored.Offset}, metadata, kerr.ErrorForCode(stored.ErrorCode)
+}
+
+func (s *offsetStore) logEnd(ctx context.Context, client *kgo.Client) (int64, error) {
+	partition := kmsg.NewListOffsetsRequestTopicPartition()
+	partition.Partition = s.partition.Number
+	partition.Timestamp = kgox.AtEnd
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: s.partition.Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{partition}}}
+	resp, err := req.RequestWith(ctx, client)
+	if err != nil {
+		return 0, err
+	}
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return 0, errIncomplete
+	}
+	listed := resp.Topics[0].Partitions[0]
+	return listed.Offset, kerr.ErrorForCode(listed.ErrorCode)
+}
+
+// addGroup adds the second group to the open transaction. From transaction version 2 on, save implies that.
+func (s *offsetStore) addGroup(ctx context.Context, client *kgo.Client) error {
+	id, epoch, err := client.ProducerID(ctx)
+	if err != nil {
+		return err
+	}
+	req := kmsg.AddOffsetsToTxnRequest{TransactionalID: s.transactionalID(), ProducerID: id, ProducerEpoch: epoch, Group: s.group}
+	resp, err := req.RequestWith(ctx, client)
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(resp.ErrorCode)
+}
+
+// save adds a position to the client's open transaction. kgo does that only for a group that it has joined.
+func (s *offsetStore) save(ctx context.Context, client *kgo.Client, coordinator kmsg.Requestor, next position) (err error) {
+	if next.Offset == s.pastEnd { // without topic IDs, this commit looks the same
+		s.pastEnd = 0
+	}
+	req := kmsg.NewPtrTxnOffsetCommitRequest()
+	req.ProducerID, req.ProducerEpoch, err = client.ProducerID(ctx)
+	if err != nil {
+		return err
+	}
+	req.TransactionalID = s.transactionalID()
+	req.Group = s.group
+	req.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: s.partition.Topic, TopicID: s.topicID, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{
+		{Partition: s.partition.Number, Offset: next.Offset, LeaderEpoch: next.Epoch, Metadata: new(s.at(next.Offset).Note())},
+	}}}
+	resp, err := req.RequestWith(ctx, coordinator)
+	if err != nil {
+		return err
+	}
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return errIncomplete
+	}
+	return s.checkDeleted(ctx, client, kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode))
+}
+
+// checkDeleted returns callstate.ErrTopicDeleted in place of err if that is the cause. The error alone does not
+// show it, because a coordinator may not know a new topic yet.
+func (s *offsetStore) checkDeleted(ctx context.Context, client *kgo.Client, err error) error {
+	if !errors.Is(err, kerr.UnknownTopicID) && !errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return err
+	}
+	resp, failed := kgox.MetadataRequest(s.partition.Topic).RequestWith(ctx, client)
+	if failed != nil || len(resp.Topics) != 1 {
+		return err
+	}
+	topic := resp.Topics[0]
+	missing := topic.ErrorCode == kerr.UnknownTopicOrPartition.Code
+	replaced := topic.ErrorCode == 0 && topic.TopicID != s.topicID
+	if missing || replaced {
+		return callstate.ErrTopicDeleted
+	}
+	return err
+}
+
+// A legacyCoordinator sends TxnOffsetCommit before transaction version 2. From v5 on, a late copy of the request
+// would open a transaction that nobody ends. kgo limits the version only for its own group, and does not
+// route a wrapped request.
+type legacyCoordinator struct {
+	client *kgo.Client
+	group  string
+	broker *kgo.Broker // nil if unknown
+}
+
+type legacyCommit struct{ kmsg.Request }
+
+// MaxVersion implements kmsg.Request.
+func (legacyCommit) MaxVersion() int16 { return 4 }
+
+// Request implements kmsg.Requestor.
+func (c *legacyCoordinator) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	if c.broker == nil {
+		resp, err := kgox.CoordinatorRequest(c.group).RequestWith(ctx, c.client)
+		if err != nil {
+			return nil, err
+		}
+		found := kgox.CoordinatorIn(resp)
+		if err := kerr.ErrorForCode(found.ErrorCode); err != nil {
+			return nil, err
+		}
+		c.broker = c.client.Broker(int(found.NodeID))
+	}
+	return c.broker.Request(ctx, legacyCommit{req})
+}
+
+// forget makes the next request look for the coordinator.
+func (c *legacyCoordinator) forget() { c.broker = nil }

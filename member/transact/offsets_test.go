@@ -1,0 +1,72 @@
+package transact_test
+
+import (
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/memberbytes"
+)
+
+func TestSecondGroupIgnoresAnotherClustersOffset(t *testing.T) {
+	test(t, 1, func(t *testing.T, p *pipeline) {
+		p.send(5)
+		p.commit("g.transact", 3, memberbytes.TopicOffset{Cluster: "other", TopicID: [16]byte{1}, Offset: 3}.Note())
+		p.start(config(), forward).WaitCommitted()
+		p.expect()
+	})
+}
+
+func TestSecondGroupIgnoresAnOffsetPastTheLogEnd(t *testing.T) {
+	test(t, 1, func(t *testing.T, p *pipeline) {
+		p.commit("g", 0, "")
+		p.commit("g.transact", 3, "")
+		m := p.start(config(), forward)
+		time.Sleep(10 * time.Second)
+		// The next producer reads the offset again, when it is within the log.
+		p.Fake().ControlKey(int16(kmsg.EndTxn), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			resp := req.ResponseKind().(*kmsg.EndTxnResponse)
+			resp.ErrorCode = kerr.ProducerFenced.Code
+			return resp, nil, true
+		})
+		p.send(5)
+		m.WaitCommitted()
+		p.expect()
+	})
+}
+
+func TestSecondGroupIsReadBeforeTheResetOffsetIsCommitted(t *testing.T) {
+	test(t, 1, func(t *testing.T, p *pipeline) {
+		p.send(5)
+		p.commit("g.transact", 2, "")
+		var recovered atomic.Bool
+		p.Fake().ControlKey(int16(kmsg.InitProducerID), func(kmsg.Request) (kmsg.Response, error, bool) {
+			p.Fake().KeepControl()
+			return nil, nil, !recovered.Load()
+		})
+		cfg := config(kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
+		m := p.start(cfg, forward)
+		time.Sleep(10 * time.Second)
+		if err := m.Stop(); err != nil {
+			t.Fatal(err)
+		}
+		recovered.Store(true)
+		p.start(cfg, forward).WaitCommitted()
+		p.expect(0, 1)
+	})
+}
+
+func TestSecondGroupWithoutAnOffsetLetsTheResetOffsetBeCommitted(t *testing.T) {
+	test(t, 1, func(t *testing.T, p *pipeline) {
+		p.send(5)
+		p.start(config(kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd())), forward).WaitCommitted()
+		offsets, err := p.admin().FetchOffsets(t.Context(), "g")
+		if got := offsets["in"][0]; err != nil || got.At != 5 || memberbytes.ReadOwner(got.Metadata) <= 0 {
+			t.Errorf("got %+v and %v, want the offset 5 with a fencing token", got, err)
+		}
+	})
+}
