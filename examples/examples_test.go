@@ -28,6 +28,12 @@ func TestConsumePrintsTheOrdersOfBroker(t *testing.T) {
 	}
 }
 
+func TestSinkFlushesABatchThatSpansPartitions(t *testing.T) {
+	t.Parallel()
+	sink := start(t, fakeCluster(t, 12), "sink", "-size", "12", "-wait", "1h")
+	eventually(t, "the batch is flushed", func() bool { _, ok := sink.says("^flushed 12 records$"); return ok })
+}
+
 func TestSingletonReportsInOneMemberAtATime(t *testing.T) {
 	t.Parallel()
 	cluster := fakeCluster(t, 0)
