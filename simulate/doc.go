@@ -77,6 +77,9 @@
 //	RetryDelays    failed records pass through two retry topics first, unless the error is permanent
 //	policy         OnFailure is DeadLetterPermanent, and a partition that it stops is resumed
 //	forward        handlers produce a result for each record, without waiting for it; some use child goroutines
+//	deferred       a third of the members use Defer, and a third a Sink, unless they use RunPartitions; Acks settle
+//	               in any order, fail, or are done twice or too late; one in 100 is forgotten until the faults stop;
+//	               with "forward", half of the members use Member.Produce
 //	Pause, Seek    are called for random partitions, or PauseAll is; Seek goes back and forward, also from handlers
 //	RunPartitions  most members use it; open and Start take up to three sessions, and they and Close may fail;
 //	               some members have a StartTimeout, and the open function of some always fails or hangs
@@ -93,7 +96,9 @@
 //   - Run returns only when its process is stopped, and then without an error;
 //   - terms never overlap, and each has a higher fencing token than all earlier terms;
 //   - in a consumer group without KIP-848 members, a term's token is its generation;
-//   - no partition is handled by two members;
+//   - no partition is handled by two members; an Ack or a sink's write counts until its context is canceled;
+//   - a deferred record counts as handled only once its Ack or write has succeeded;
+//   - a sink writes each partition, or each key, in order, and a forgotten Ack shows in Health.Err;
 //   - a record is committed only if it was handled and its result (if any) is on a broker, if it is in a
 //     retry or dead-letter topic, or if Seek has skipped it;
 //   - no member commits below another member's offset, except after its own Seek;

@@ -3,6 +3,7 @@ package simulate
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -184,6 +185,9 @@ func (h *Host) leads(lead func(context.Context, member.Term) error) func(context
 	}
 }
 
+// errDeferred makes a scenario's handler return nil to the member, although its records do not count as handled yet.
+var errDeferred = errors.New("the records are deferred")
+
 // handles wraps a handler with the checks of ownership, commits and key order.
 func (h *Host) handles(group string, handler member.Handler) member.Handler {
 	return func(ctx context.Context, records []*kgo.Record) error {
@@ -196,6 +200,10 @@ func (h *Host) handles(group string, handler member.Handler) member.Handler {
 		h.c.handling.begin(ctx, partitionName(group, records[0].Topic, records[0].Partition), h.Name)
 		end := h.c.keys.begin(h.Name, group, records[0])
 		err := handler(ctx, records)
+		if errors.Is(err, errDeferred) {
+			end(true) // the key's next call may begin
+			return nil
+		}
 		if err == nil {
 			h.c.ledger.handled(group, records)
 		}

@@ -118,8 +118,12 @@ func (w *randomRun) run(p *runProcess) {
 	if p.stateful {
 		join = func(cfg member.Config, handle member.Handler) *Member { return w.joinPartitions(p, cfg, handle) }
 	}
+	p.deferring = w.deferringHandler(p)
 	m := join(w.memberConfig(p), func(ctx context.Context, records []*kgo.Record) error {
 		err := w.handle(ctx, p, records)
+		if err == nil && p.deferring != nil {
+			return errDeferred
+		}
 		w.outcomes.returned(records, err)
 		return err
 	})
@@ -153,6 +157,26 @@ func (w *randomRun) handle(ctx context.Context, p *runProcess, records []*kgo.Re
 	if w.seeks && !w.calm && records[0].Partition >= 0 && w.roll(200) == 0 {
 		w.seek(p, place{records[0].Topic, records[0].Partition})
 	}
+	if p.deferral.Produce { // first, so that a write can fail during the call
+		if err := w.produceResults(ctx, p, records); err != nil {
+			return err
+		}
+	}
+	work := w.work
+	if p.deferring != nil {
+		work = w.startDeferred
+	}
+	if err := work(ctx, p, records); err != nil {
+		return err
+	}
+	if w.forwards && !p.deferral.Produce {
+		w.forward(ctx, p, records)
+	}
+	return nil
+}
+
+// work finishes records within the handler call.
+func (w *randomRun) work(ctx context.Context, p *runProcess, records []*kgo.Record) error {
 	if err := w.poison(records); err != nil {
 		return err
 	}
@@ -161,9 +185,6 @@ func (w *randomRun) handle(ctx context.Context, p *runProcess, records []*kgo.Re
 	}
 	if (w.byKey || w.deadLetters) && w.roll(20) == 0 {
 		return errFlaky
-	}
-	if w.forwards {
-		w.forward(ctx, p, records)
 	}
 	return nil
 }
@@ -189,7 +210,7 @@ func (w *randomRun) poison(records []*kgo.Record) error {
 
 // forward produces a result for each record, and leaves the waiting to the member.
 func (w *randomRun) forward(ctx context.Context, p *runProcess, records []*kgo.Record) {
-	// Without the values of the handler's context, a result is the output of all running calls.
+	// Without the values of the handler's context, a result holds back the commits of all running calls.
 	ctx = []context.Context{context.WithoutCancel(ctx), context.Background()}[w.roll(2)]
 	var children sync.WaitGroup
 	for _, r := range records {

@@ -3,6 +3,7 @@
 package simulate
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"math"
@@ -110,6 +111,20 @@ func (l *outcomeLedger) returned(records []*kgo.Record, err error) {
 			}
 		}
 	}
+}
+
+// overtakes reports whether the previous input record with the same partition and key still has to be handled.
+func (l *outcomeLedger) overtakes(r *kgo.Record) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	log := l.logs[place{r.Topic, r.Partition}] // empty for a record from a retry topic
+	for _, earlier := range slices.Backward(log[:min(r.Offset, int64(len(log)))]) {
+		if bytes.Equal(earlier.Key, r.Key) {
+			o := l.of(earlier)
+			return !o.handled && !o.skipped && o.stage == 0
+		}
+	}
+	return false
 }
 
 // skip marks the records that Seek has skipped.

@@ -35,6 +35,7 @@ type processConfig struct {
 	warmUp   time.Duration
 	startup  startup
 	tuning   tuning
+	deferral deferral
 
 	priority int32
 	observer bool
@@ -53,6 +54,8 @@ type runProcess struct {
 	stopping atomic.Bool
 	ran      atomic.Bool // a partition handler was called
 
+	deferring member.Handler // nil unless it uses Defer or Sink
+
 	assigned []assign.TopicPartitions // from its last event; guarded by randomRun.mu
 	data     []byte                   // the same
 }
@@ -70,6 +73,7 @@ func (w *randomRun) newConfig() (config processConfig) {
 		config.tuning = w.drawTuning()
 		config.fansOut = w.forwards && w.styles.IntN(2) == 0
 		config.stateful = w.stored || w.partitions && w.roll(4) > 0
+		config.deferral = w.drawDeferral(config.stateful)
 		if config.stateful {
 			config.startup = w.drawStartup(config)
 		}
@@ -133,8 +137,8 @@ func (c processConfig) String() string {
 	if c.topics == nil {
 		return fmt.Sprintf("priority %d, observer %t", c.priority, c.observer)
 	}
-	return fmt.Sprintf("instance %q, topics %v, MaxPartitions %d, KIP-848 %t, HandOver %t, RunPartitions %t, WarmUp %s, child goroutines %t, %+v, %+v",
-		c.instance, c.topics, c.traits.MaxPartitions, c.kip848, c.handOver, c.stateful, c.warmUp, c.fansOut, c.tuning, c.startup)
+	return fmt.Sprintf("instance %q, topics %v, MaxPartitions %d, KIP-848 %t, HandOver %t, RunPartitions %t, WarmUp %s, child goroutines %t, %+v, %+v, %+v",
+		c.instance, c.topics, c.traits.MaxPartitions, c.kip848, c.handOver, c.stateful, c.warmUp, c.fansOut, c.tuning, c.startup, c.deferral)
 }
 
 // remove takes a process out of the run, and returns a function that shuts it down and waits for that.

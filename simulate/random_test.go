@@ -90,6 +90,7 @@ type randomRun struct {
 	conversions *conversions
 	outcomes    *outcomeLedger // with Run
 	offsets     offsetStore
+	deferred    deferredCounts
 
 	mu         sync.Mutex
 	random     *rand.Rand
@@ -178,6 +179,9 @@ func (w *randomRun) report(took time.Duration) {
 	}
 	if w.deadLetters || w.forwards {
 		parts = append(parts, w.outcomes.summary())
+	}
+	if w.defers {
+		parts = append(parts, w.deferred.summary())
 	}
 	if w.pauses || w.seeks {
 		parts = append(parts, fmt.Sprintf("%d pauses, %d seeks", w.paused, w.sought))

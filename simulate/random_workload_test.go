@@ -25,6 +25,7 @@ type workload struct {
 	retries     bool // they pass through two retry topics first
 	policy      bool // they fail permanently instead, and OnFailure is DeadLetterPermanent
 	forwards    bool // handlers produce a result for each record
+	defers      bool // members draw a deferral
 	pauses      bool
 	seeks       bool
 	partitions  bool // most members use RunPartitions
@@ -58,6 +59,7 @@ func drawWorkload(seed uint64) workload {
 	l.orderKey = l.byKey && oneIn(2)
 	l.policy = l.deadLetters && !l.pauses && oneIn(2) // resuming a stopped partition would end its pause
 	l.observes = l.balances && oneIn(2)
+	l.defers = l.kind == "Run" && !l.stored && seed%5 != 4 // most of the default seeds
 	return l
 }
 
@@ -71,6 +73,7 @@ func (l workload) String() string {
 		{"RetryDelays", l.retries}, {"forward", l.forwards}, {"Pause", l.pauses}, {"Seek", l.seeks},
 		{"RunPartitions", l.partitions}, {"stored", l.stored}, {"WarmUp", l.warm}, {"Data", l.data}, {"Balancer", l.plain},
 		{"AutoBalance", l.balances}, {"ObserveOnly", l.observes}, {"scramble", l.scrambles}, {"OrderKey", l.orderKey}, {"policy", l.policy},
+		{"deferred", l.defers},
 	} {
 		if feature.on {
 			names = append(names, feature.name)
