@@ -14,6 +14,10 @@ func TestMain(m *testing.M) {
 		runProcess()
 		return
 	}
+	if os.Getenv(sinkVariable) != "" {
+		runSink(os.Args[1], os.Args[2], os.Args[3], os.Args[4], os.Args[5])
+		return
+	}
 	soak.ProcessMain()
 	cluster.Main(m)
 }

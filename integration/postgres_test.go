@@ -20,6 +20,9 @@ import (
 type postgres struct {
 	url      string
 	programs string // the directory of initdb, postgres and psql
+
+	command func() *exec.Cmd // of the server
+	server  *child           // nil while it is stopped
 }
 
 func startPostgres(t *testing.T) *postgres {
@@ -44,18 +47,35 @@ func startPostgres(t *testing.T) *postgres {
 	address := freeAddress(t)
 	db.url = fmt.Sprintf("postgres://test@%s/postgres?sslmode=disable", address)
 	port := strconv.Itoa(address.Port)
-	server := startChild(t, command("postgres", "-h", "127.0.0.1", "-p", port, "-c", "unix_socket_directories=", "-c", "fsync=off"))
-	t.Cleanup(func() {
-		server.signal(t, syscall.SIGINT) // fast shutdown
-		if err := server.wait(t); err != nil {
-			t.Errorf("PostgreSQL exited with error %v, want a clean shutdown", err)
-		}
-	})
-	harness.Eventually(t, "PostgreSQL accepts connections", func() (bool, string) {
-		server.mustRun(t)
-		return strings.Contains(server.output(t), "ready to accept connections"), server.output(t)
-	})
+	db.command = func() *exec.Cmd {
+		return command("postgres", "-h", "127.0.0.1", "-p", port, "-c", "unix_socket_directories=", "-c", "fsync=off")
+	}
+	db.start(t)
 	return db
+}
+
+func (db *postgres) start(t *testing.T) {
+	t.Helper()
+	db.server = startChild(t, db.command())
+	t.Cleanup(func() { db.stop(t) })
+	harness.Eventually(t, "PostgreSQL accepts connections", func() (bool, string) {
+		db.server.mustRun(t)
+		out := db.server.output(t)
+		return strings.Contains(out, "ready to accept connections"), out
+	})
+}
+
+// stop aborts open transactions, and shuts the server down.
+func (db *postgres) stop(t *testing.T) {
+	t.Helper()
+	if db.server == nil {
+		return
+	}
+	db.server.signal(t, syscall.SIGINT)
+	if err := db.server.wait(t); err != nil {
+		t.Errorf("PostgreSQL exited with error %v, want a clean shutdown", err)
+	}
+	db.server = nil
 }
 
 // freeAddress returns a loopback address on which a child can listen.
