@@ -13,7 +13,7 @@ func BenchmarkAutoBalance(b *testing.B) {
 	const pairs = 30
 	g := &grid{b: b, broker: newGridBroker(b, gridSeeds(b)), window: time.Second}
 	table := "| Cell | Records/s | With AutoBalance, median ratio | 95% interval | CPU/record, median ratio |\n|---|--:|--:|--:|--:|\n"
-	for _, cell := range []gridCell{{gridBacklog, gridFree, 12}, {gridBacklog, gridPerRecord, 500}} {
+	for _, cell := range []gridCell{{Rate: gridBacklog, Handler: gridFree, Partitions: 12}, {Rate: gridBacklog, Handler: gridPerRecord, Partitions: 500}} {
 		topic, _ := g.broker.input(cell, g.window)
 		g.run(cell, gridMember, topic, "") // warms up the broker
 		var base, throughput, cpu []float64

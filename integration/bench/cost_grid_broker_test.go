@@ -41,6 +41,7 @@ type gridBroker struct {
 type gridInput struct {
 	backlog    bool
 	partitions int32
+	shape      gridShape
 }
 
 type gridTopic struct {
@@ -81,19 +82,25 @@ func (g *gridBroker) create(partitions int32) *gridTopic {
 
 // input returns the topic of a cell, and creates it on first use.
 func (g *gridBroker) input(cell gridCell, window time.Duration) (topic *gridTopic, created bool) {
-	key := gridInput{cell.Rate == gridBacklog, cell.Partitions}
+	key := gridInput{cell.Rate == gridBacklog, cell.Partitions, cell.Shape}
 	if topic := g.inputs[key]; topic != nil {
 		return topic, false
 	}
 	topic = g.create(cell.Partitions)
 	g.inputs[key] = topic
-	if key.backlog {
-		for i := range int32(gridBacklogRecords * min(1, window.Seconds()/gridWindow.Seconds())) {
+	if !key.backlog {
+		return topic, true
+	}
+	share := min(1, window.Seconds()/gridWindow.Seconds())
+	if cell.Shape != "" {
+		g.fill(topic, cell.Shape, share)
+	} else {
+		for i := range int32(gridBacklogRecords * share) {
 			g.produce(topic, i/gridBacklogBatch%cell.Partitions, gridBacklogBytes, 0)
 		}
-		g.flush()
-		syscall.Sync() // or the kernel writes the backlog to disk during a run
 	}
+	g.flush()
+	syscall.Sync() // or the kernel writes the backlog to disk during a run
 	return topic, true
 }
 
@@ -130,13 +137,19 @@ func (g *gridBroker) produce(topic *gridTopic, partition int32, size int, sent i
 	value := make([]byte, size)
 	_, _ = g.random.Read(value) // never fails
 	binary.BigEndian.PutUint64(value, uint64(sent))
-	offset := topic.ends[partition]
-	topic.ends[partition]++
-	g.client.Produce(g.b.Context(), &kgo.Record{Topic: topic.name, Partition: partition, Value: value}, func(r *kgo.Record, err error) {
+	g.send(g.client, topic, &kgo.Record{Partition: partition, Value: value})
+}
+
+// send appends a record to its partition. flush reports a failure.
+func (g *gridBroker) send(client *kgo.Client, topic *gridTopic, r *kgo.Record) {
+	r.Topic = topic.name
+	offset := topic.ends[r.Partition]
+	topic.ends[r.Partition]++
+	client.Produce(g.b.Context(), r, func(r *kgo.Record, err error) {
 		if err == nil && r.Offset == offset {
 			return
 		}
-		failure := fmt.Errorf("producing to %s[%d]: got offset %d and error %v, want offset %d", r.Topic, partition, r.Offset, err, offset)
+		failure := fmt.Errorf("producing to %s[%d]: got offset %d and error %v, want offset %d", r.Topic, r.Partition, r.Offset, err, offset)
 		g.failed.CompareAndSwap(nil, &failure)
 	})
 }

@@ -34,6 +34,7 @@ type gridJob struct {
 	Seeds                []string
 	Group, Topic, Output string
 	Start                []int64 // the group's committed offsets, by partition
+	End                  []int64 // of a backlog, by partition
 	Fetch                gridFetch
 	Window               time.Duration
 	Profile              string // the file for a CPU profile of the window, if any
@@ -48,6 +49,7 @@ func (s gridSpan) contains(t int64) bool { return s.From <= t && t < s.To }
 type gridReport struct {
 	Records      int64 // handled within the window
 	Elapsed, CPU time.Duration
+	Allocated    float64         // bytes per record
 	PeakHeap     uint64          // bytes, including garbage that is not yet collected
 	Latencies    []time.Duration // of the handled records that were sent within the window
 	Next         []int64         // by partition, the offset after the last handled record
@@ -159,14 +161,25 @@ func (j *gridJob) startMeter(ledger *gridLedger) (stop func() gridReport) {
 			}
 		}
 	}()
+	allocated := allocatedBytes()
 	began, handled, cpu := time.Now(), ledger.handled.Load(), processorTime()
 	return func() gridReport {
 		report := gridReport{Elapsed: time.Since(began), Records: ledger.handled.Load() - handled, CPU: processorTime() - cpu}
+		report.Allocated = float64(allocatedBytes()-allocated) / float64(report.Records)
+		if j.Cell.Rate == gridBacklog { // records that the warm-up has prefetched would count as free
+			report.Allocated = float64(allocatedBytes()) / float64(handled+report.Records)
+		}
 		close(done)
 		report.PeakHeap = <-peak
 		stopProfile()
 		return report
 	}
+}
+
+func allocatedBytes() uint64 {
+	sample := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
+	metrics.Read(sample)
+	return sample[0].Value.Uint64()
 }
 
 // A gridLedger checks that each record is handled once and in order, and keeps latencies.
@@ -201,6 +214,14 @@ func (l *gridLedger) note(records ...*kgo.Record) {
 		}
 	}
 	l.handled.Add(int64(len(records)))
+}
+
+// advance records that a partition is handled below next. The caller has checked the order.
+func (l *gridLedger) advance(partition int32, next int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.handled.Add(next - l.next[partition])
+	l.next[partition] = next
 }
 
 func (l *gridLedger) result() (next []int64, latencies []time.Duration, err error) {

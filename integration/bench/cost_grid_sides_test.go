@@ -2,6 +2,7 @@ package bench
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"sync"
 	"testing"
@@ -21,6 +22,7 @@ const (
 	gridPlain    gridSide = "plain loop"
 	gridParallel gridSide = "goroutine per partition"
 	gridDefaults gridSide = "plain loop, kgo defaults"
+	gridBatching gridSide = "batching loop"
 )
 
 // gridFetch holds the fetch settings that the peers share with a Member.
@@ -47,13 +49,19 @@ func (j *gridJob) consume(ctx context.Context, ledger *gridLedger) error {
 	// Forwarders choose the output partition, so that acknowledgements arrive in input order.
 	opts := []kgo.Opt{kgo.SeedBrokers(j.Seeds...), kgo.RecordPartitioner(kgo.ManualPartitioner())}
 	work := gridWork{handler: j.Cell.Handler, output: j.Output, ledger: ledger}
+	if j.Cell.Handler == gridEach {
+		for _, end := range j.End {
+			work.tallies = append(work.tallies, gridTally{end: end})
+		}
+		defer work.flushTallies()
+	}
 	if j.Side == gridMember || j.Side == gridBalanced {
+		opts = append(opts, kgo.WithHooks(&work))
 		m, err := member.New(member.Config{Group: j.Group, Topics: []string{j.Topic}, Client: opts, AutoBalance: j.Side == gridBalanced})
 		if err != nil {
 			return err
 		}
-		work.client = m.Client()
-		return m.RunUntil(ctx, work.memberHandler())
+		return m.RunUntil(ctx, work.memberHandler(m))
 	}
 
 	// The peers commit in the background. They are alone in their group, and ignore rebalances.
@@ -67,9 +75,12 @@ func (j *gridJob) consume(ctx context.Context, ledger *gridLedger) error {
 	}
 	defer client.Close()
 	work.client = client
-	if j.Side == gridParallel {
+	switch j.Side {
+	case gridBatching:
+		work.sinkLoop(ctx)
+	case gridParallel:
 		work.parallelLoop(ctx, j.Cell.Partitions, int(j.Fetch.MaxPartitionBytes))
-	} else {
+	default:
 		work.plainLoop(ctx)
 	}
 	return client.CommitMarkedOffsets(context.Background())
@@ -82,14 +93,19 @@ type gridWork struct {
 	client  *kgo.Client
 	output  string
 	ledger  *gridLedger
+	tallies []gridTally // with gridEach, by partition
 }
 
-func (w *gridWork) memberHandler() member.Handler {
+func (w *gridWork) memberHandler(m *member.Member) member.Handler {
 	switch w.handler {
 	case gridPerRecord:
 		return member.Each(func(_ context.Context, r *kgo.Record) error { w.record(r); return nil })
 	case gridForward:
-		return member.Each(func(ctx context.Context, r *kgo.Record) error { w.forward(ctx, r); return nil })
+		return member.Each(func(ctx context.Context, r *kgo.Record) error { return m.Produce(ctx, w.result(r)) })
+	case gridEach:
+		return member.Each(func(_ context.Context, r *kgo.Record) error { w.tally(r); return nil })
+	case gridSink:
+		return member.Sink(member.SinkConfig{MaxRecords: gridSinkRecords, MaxWait: gridSinkWait}, w.insert)
 	}
 	return func(_ context.Context, records []*kgo.Record) error { w.call(records); return nil }
 }
@@ -110,6 +126,10 @@ func (w *gridWork) plainLoop(ctx context.Context) {
 			switch w.handler {
 			case gridFree, gridPerCall:
 				w.ledger.note(p.Records...)
+			case gridEach:
+				for _, r := range p.Records {
+					w.tally(r)
+				}
 			case gridPerRecord:
 				p.Records = w.each(ctx, p.Records)
 			}
@@ -188,8 +208,21 @@ func (w *gridWork) each(ctx context.Context, records []*kgo.Record) []*kgo.Recor
 }
 
 // result is the output for a record. It is short, or forwarding a backlog would measure the disk.
+// After the send time, it holds the input's offset and partition.
 func (w *gridWork) result(r *kgo.Record) *kgo.Record {
+	binary.BigEndian.PutUint64(r.Value[8:], uint64(r.Offset))
+	binary.BigEndian.PutUint32(r.Value[16:], uint32(r.Partition))
 	return &kgo.Record{Topic: w.output, Partition: r.Partition % gridOutputPartitions, Value: r.Value[:gridLiveBytes]}
+}
+
+// OnProduceRecordUnbuffered notes the input of an acknowledged result, because Member.Produce takes no promise.
+func (w *gridWork) OnProduceRecordUnbuffered(result *kgo.Record, err error) {
+	gridMust(err)
+	w.ledger.note(&kgo.Record{
+		Value:     result.Value,
+		Offset:    int64(binary.BigEndian.Uint64(result.Value[8:])),
+		Partition: int32(binary.BigEndian.Uint32(result.Value[16:])),
+	})
 }
 
 func (w *gridWork) forward(ctx context.Context, r *kgo.Record) {

@@ -15,6 +15,8 @@ const (
 	gridThroughputTarget = 0.95
 	gridLatencyTarget    = 1.2
 	gridLatencySlack     = 0.005 // seconds
+
+	gridAllocationTarget = 1.15 // in cells with a gridShape
 )
 
 // A gridSample is the result of one run, or the medians of several.
@@ -23,6 +25,7 @@ type gridSample struct {
 	p99        float64 // seconds; infinite if the side fell behind
 	cpu        float64 // seconds per record
 	heap       float64 // bytes
+	allocated  float64 // bytes per record
 }
 
 // gridP99 returns the 99th percentile in seconds. Records that were sent but not handled count as
@@ -40,11 +43,12 @@ func gridP99(latencies []time.Duration, sent int) float64 {
 }
 
 func gridMedians(samples []gridSample) gridSample {
-	var throughput, p99, cpu, heap []float64
+	var throughput, p99, cpu, heap, allocated []float64
 	for _, s := range samples {
 		throughput, p99, cpu, heap = append(throughput, s.throughput), append(p99, s.p99), append(cpu, s.cpu), append(heap, s.heap)
+		allocated = append(allocated, s.allocated)
 	}
-	return gridSample{median(throughput), median(p99), median(cpu), median(heap)}
+	return gridSample{median(throughput), median(p99), median(cpu), median(heap), median(allocated)}
 }
 
 // A gridTable has a row for each cell and side. The Member's row has its ratios to the better peer,
@@ -79,6 +83,10 @@ func (t *gridTable) add(cell gridCell, samples map[gridSide][]gridSample) {
 	if throughput.median < gridThroughputTarget {
 		misses = append(misses, "throughput")
 	}
+	allocation := gridMedians(ours).allocated / gridMedians(samples[fastest]).allocated
+	if cell.Shape != "" && allocation > gridAllocationTarget {
+		misses = append(misses, "allocation")
+	}
 	p99Ratio := "–"
 	switch p99 := gridMedians(samples[promptest]).p99; {
 	case cell.Rate == gridBacklog:
@@ -106,13 +114,13 @@ func (t *gridTable) add(cell gridCell, samples map[gridSide][]gridSample) {
 		} else if math.IsInf(s.p99, 1) {
 			latency = "fell behind"
 		}
-		fmt.Fprintf(&t.rows, "| %s | %s | %.0f | %s | %.2f µs | %.0f MiB | %s |\n", name, side, s.throughput, latency, s.cpu*1e6, s.heap/(1<<20), ratios)
+		fmt.Fprintf(&t.rows, "| %s | %s | %.0f | %s | %.2f µs | %.0f B | %.0f MiB | %s |\n", name, side, s.throughput, latency, s.cpu*1e6, s.allocated, s.heap/(1<<20), ratios)
 	}
 }
 
 func (t *gridTable) String() string {
-	return "| Cell | Side | Records/s | p99 | CPU/record | Peak heap | Throughput ratio (95%) | p99 ratio (95%) | Targets |\n" +
-		"|---|---|--:|--:|--:|--:|--:|--:|---|\n" + t.rows.String() +
+	return "| Cell | Side | Records/s | p99 | CPU/record | Allocated/record | Peak heap | Throughput ratio (95%) | p99 ratio (95%) | Targets |\n" +
+		"|---|---|--:|--:|--:|--:|--:|--:|--:|---|\n" + t.rows.String() +
 		fmt.Sprintf("\n%d of %d cells meet the targets.\n", t.cells-t.missed, t.cells)
 }
 
@@ -138,7 +146,7 @@ func TestGridTableComparesWithTheBetterPeer(t *testing.T) {
 		"| 0.20 (0.01–0.20) | +Inf (90.00–+Inf) | **missed: throughput, p99** |": {throughput: 20, p99: math.Inf(1)},
 	} {
 		var table gridTable
-		table.add(gridCell{100, gridFree, 1}, map[gridSide][]gridSample{
+		table.add(gridCell{Rate: 100, Handler: gridFree, Partitions: 1}, map[gridSide][]gridSample{
 			gridMember:   {ours, {throughput: 1, p99: 9}, ours}, // the median ignores the outlier
 			gridPlain:    slices.Repeat([]gridSample{{throughput: 100, p99: 0.2}}, 3),
 			gridParallel: slices.Repeat([]gridSample{{throughput: 90, p99: 0.1}}, 3),

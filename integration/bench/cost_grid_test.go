@@ -39,9 +39,11 @@ type gridHandler string
 
 const (
 	gridFree      gridHandler = "free"
+	gridEach      gridHandler = "each" // free, but called for each record; only with a backlog
 	gridPerRecord gridHandler = "1ms-record"
 	gridPerCall   gridHandler = "50ms-call"
 	gridForward   gridHandler = "forward"
+	gridSink      gridHandler = "sink"
 )
 
 // A gridCell is one workload.
@@ -49,6 +51,7 @@ type gridCell struct {
 	Rate       int // records per second, or gridBacklog
 	Handler    gridHandler
 	Partitions int32
+	Shape      gridShape
 }
 
 const gridBacklog = 0
@@ -56,22 +59,30 @@ const gridBacklog = 0
 // gridCells has only live rates that the better peer can sustain. Backlogs come first, because they
 // also warm up the broker.
 var gridCells = []gridCell{
-	{gridBacklog, gridFree, 1},
-	{gridBacklog, gridFree, 12},
-	{gridBacklog, gridFree, 500},
-	{gridBacklog, gridPerRecord, 500},
-	{gridBacklog, gridPerCall, 12},
-	{gridBacklog, gridForward, 12},
-	{100, gridFree, 500},
-	{100, gridPerCall, 1},
-	{100, gridForward, 1},
-	{2_000, gridPerRecord, 12},
-	{2_000, gridPerCall, 500},
-	{2_000, gridForward, 12},
-	{20_000, gridFree, 1},
-	{20_000, gridPerRecord, 500},
-	{20_000, gridPerCall, 12},
-	{20_000, gridForward, 500},
+	{Rate: gridBacklog, Handler: gridFree, Partitions: 1},
+	{Rate: gridBacklog, Handler: gridFree, Partitions: 12},
+	{Rate: gridBacklog, Handler: gridFree, Partitions: 500},
+	{Rate: gridBacklog, Handler: gridPerRecord, Partitions: 500},
+	{Rate: gridBacklog, Handler: gridPerCall, Partitions: 12},
+	{Rate: gridBacklog, Handler: gridForward, Partitions: 12},
+	{Rate: gridBacklog, Handler: gridSink, Partitions: 12},
+	{Rate: gridBacklog, Handler: gridFree, Partitions: 12, Shape: gridSmall},
+	{Rate: gridBacklog, Handler: gridEach, Partitions: 12, Shape: gridSmall},
+	{Rate: gridBacklog, Handler: gridFree, Partitions: 12, Shape: gridHeaders},
+	{Rate: gridBacklog, Handler: gridEach, Partitions: 12, Shape: gridHeaders},
+	{Rate: gridBacklog, Handler: gridFree, Partitions: 12, Shape: gridLarge},
+	{Rate: gridBacklog, Handler: gridEach, Partitions: 12, Shape: gridLarge},
+	{Rate: 100, Handler: gridFree, Partitions: 500},
+	{Rate: 100, Handler: gridPerCall, Partitions: 1},
+	{Rate: 100, Handler: gridForward, Partitions: 1},
+	{Rate: 2_000, Handler: gridPerRecord, Partitions: 12},
+	{Rate: 2_000, Handler: gridPerCall, Partitions: 500},
+	{Rate: 2_000, Handler: gridForward, Partitions: 12},
+	{Rate: 20_000, Handler: gridFree, Partitions: 1},
+	{Rate: 20_000, Handler: gridPerRecord, Partitions: 500},
+	{Rate: 20_000, Handler: gridPerCall, Partitions: 12},
+	{Rate: 20_000, Handler: gridForward, Partitions: 500},
+	{Rate: 20_000, Handler: gridSink, Partitions: 12},
 }
 
 // String returns the name of the cell, such as "live2000/forward/12p".
@@ -80,10 +91,19 @@ func (c gridCell) String() string {
 	if c.Rate != gridBacklog {
 		traffic = fmt.Sprint("live", c.Rate)
 	}
+	if c.Shape != "" {
+		traffic += "-" + string(c.Shape)
+	}
 	return fmt.Sprintf("%s/%s/%dp", traffic, c.Handler, c.Partitions)
 }
 
 func (c gridCell) sides() []gridSide {
+	switch {
+	case c.Handler == gridSink:
+		return []gridSide{gridMember, gridBatching}
+	case c.Shape != "":
+		return []gridSide{gridMember, gridPlain, gridDefaults}
+	}
 	sides := []gridSide{gridMember, gridPlain, gridParallel}
 	if c.Rate == gridBacklog && c.Handler == gridFree {
 		sides = append(sides, gridDefaults)
@@ -160,7 +180,7 @@ type grid struct {
 func (g *grid) measure(cell gridCell) map[gridSide][]gridSample {
 	topic, created := g.broker.input(cell, g.window)
 	if created {
-		g.run(cell, gridPlain, topic, "") // warms up the broker
+		g.run(cell, cell.sides()[1], topic, "") // warms up the broker
 	}
 	samples := make(map[gridSide][]gridSample)
 	sides, began := cell.sides(), time.Now()
@@ -184,7 +204,7 @@ func (g *grid) run(cell gridCell, side gridSide, topic *gridTopic, profile strin
 	job := gridJob{
 		Cell: cell, Side: side, Seeds: g.broker.seeds, Fetch: g.fetch, Window: g.window, Profile: profile,
 		Group: fmt.Sprintf("grid-%d", time.Now().UnixNano()), Topic: topic.name, Output: g.broker.output.name,
-		Start: make([]int64, cell.Partitions),
+		Start: make([]int64, cell.Partitions), End: topic.ends,
 	}
 	if cell.Rate != gridBacklog {
 		copy(job.Start, topic.ends)
@@ -204,6 +224,7 @@ func (g *grid) run(cell gridCell, side gridSide, topic *gridTopic, profile strin
 		throughput: float64(report.Records) / report.Elapsed.Seconds(),
 		p99:        gridP99(report.Latencies, measured),
 		cpu:        report.CPU.Seconds() / float64(report.Records),
+		allocated:  report.Allocated,
 		heap:       float64(report.PeakHeap),
 	}
 }
