@@ -53,6 +53,8 @@ type SinkConfig struct {
 // skipped, dead-lettered or moved to a retry topic only after it has failed in a
 // write of its own.
 //
+// A handler that wraps the sink must not change records after passing them on.
+//
 // The member stops with an error if cfg has a negative field, write is nil, or
 // the sink is called under [Member.RunPartitions], where its batches cannot fill.
 func Sink(cfg SinkConfig, write func(ctx context.Context, records []*kgo.Record) error) Handler {

@@ -92,6 +92,9 @@ func (q *queue) dropEnded() bool {
 // remove takes the leading records of the oldest part.
 func (q *queue) remove(n int, bytes int64) piece {
 	p := q.buffered[0]
+	if n == len(p.records) {
+		bytes = p.bytes // as they were counted, even if a wrapper has changed the records since
+	}
 	taken := piece{of: p, records: p.records[:n], bytes: bytes, last: n == len(p.records)}
 	p.records = p.records[n:]
 	p.bytes -= bytes
@@ -147,6 +150,7 @@ func (q *queue) putBack(b batch) {
 		p := taken.of
 		p.records = taken.records[:len(taken.records)+len(p.records)]
 		p.bytes += taken.bytes
+		q.bytes += taken.bytes
 		p.overdue = true
 		if taken.last {
 			removed = append(removed, p)
@@ -154,5 +158,4 @@ func (q *queue) putBack(b batch) {
 	}
 	q.buffered = append(removed, q.buffered...)
 	q.records += b.records
-	q.bytes += b.bytes
 }
