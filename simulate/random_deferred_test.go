@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -71,7 +72,9 @@ func (w *randomRun) deferringHandler(p *runProcess) member.Handler {
 func (w *randomRun) startDeferred(ctx context.Context, p *runProcess, records []*kgo.Record) error {
 	var copies []*kgo.Record // the handler may scramble the originals
 	for _, r := range records {
-		copies = append(copies, new(*r))
+		copied := *r
+		copied.Headers = slices.Clone(r.Headers)
+		copies = append(copies, &copied)
 	}
 	if err := p.deferring(ctx, copies); err != nil {
 		return err
