@@ -174,7 +174,7 @@ else
 	integration/engine.sh run -- integration/test.sh $(COST) -bench . -skip BenchmarkTransact ./bench
 endif
 
-bench-transact: ## transact.Run compared with kgo's GroupTransactSession (7 minutes); ONLY=backlog, deploy or size
+bench-transact: ## transact.Run compared with kgo's GroupTransactSession (8 minutes); ONLY=backlog, live, deploy or size
 	integration/engine.sh run -- integration/test.sh $(COST) -v -timeout 30m -bench 'BenchmarkTransact/$(ONLY)' ./bench
 
 # Setups to measure alone, such as "groupkit,kgo".

@@ -68,6 +68,7 @@ func TestMembersOfTwoVersionsShareAGroup(t *testing.T) {
 
 	mod := read("go.mod")
 	added := map[string]string{filepath.Join(here, "together_test.go"): filepath.Join(here, "testdata/versions/together_test.go")}
+	added[filepath.Join(here, "together_transact_test.go")] = filepath.Join(here, "testdata/versions/transact_test.go")
 	for _, commit := range releasedCommits {
 		module := "github.com/groupkit/release-" + commit
 		for path, source := range sources[commit] {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/member"
@@ -33,6 +34,13 @@ type copyJob struct {
 	group, from, to string
 	began           atomic.Pointer[time.Time] // the first record was produced
 	written         atomic.Int64              // including aborted records
+	transactions    atomic.Int64
+}
+
+func (j *copyJob) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, _ kgo.BrokerE2E) {
+	if kmsg.Key(key) == kmsg.EndTxn {
+		j.transactions.Add(1)
+	}
 }
 
 func (j *copyJob) OnProduceRecordBuffered(*kgo.Record) {
@@ -172,6 +180,7 @@ func (b *transactBench) alternate(units []string, trial func(copier) []float64) 
 func BenchmarkTransact(b *testing.B) {
 	c := cluster.Start(b, cluster.WithNodes(1))
 	b.Run("backlog", func(b *testing.B) { newTransactBench(b, c, 12).backlog() })
+	b.Run("live", func(b *testing.B) { newTransactBench(b, c, 100).live() })
 	b.Run("deploy", func(b *testing.B) { newTransactBench(b, c, 12).deploy() })
 	b.Run("size", func(b *testing.B) { newTransactBench(b, c, 500).size() })
 }
@@ -179,13 +188,54 @@ func BenchmarkTransact(b *testing.B) {
 func (b *transactBench) backlog() {
 	const records = 300_000
 	b.produce(records, 1024)
-	b.alternate([]string{"records/s"}, func(side copier) []float64 {
+	b.alternate([]string{"records/s", "transactions"}, func(side copier) []float64 {
 		j := b.newJob()
 		defer kadm.NewClient(b.client).DeleteTopic(b.Context(), j.to)
 		defer b.start(side, j)()
 		b.await(side, j, records)
-		return []float64{records / time.Since(*j.began.Load()).Seconds()}
+		return []float64{records / time.Since(*j.began.Load()).Seconds(), float64(j.transactions.Load())}
 	})
+}
+
+// live sends 1,000 records per second to one member, and measures after a warm-up.
+func (b *transactBench) live() {
+	const warmUp, records = 10_000, 30_000
+	for _, side := range copiers {
+		b.from, _ = costTopic(b.B, b.cluster, 100)
+		j := b.newJob()
+		stop := b.start(side, j)
+		reader, err := kgo.NewClient(kgo.SeedBrokers(b.cluster.Seeds()...), kgo.ConsumeTopics(j.to), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+		if err != nil {
+			b.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(b.Context(), 3*time.Minute)
+		var waits []time.Duration
+		var reading sync.WaitGroup
+		reading.Go(func() {
+			for len(waits) < records && ctx.Err() == nil {
+				reader.PollFetches(ctx).EachRecord(func(r *kgo.Record) { waits = append(waits, time.Since(r.Timestamp)) })
+			}
+		})
+		began := time.Now()
+		for i := range records {
+			time.Sleep(time.Until(began.Add(time.Duration(i) * time.Millisecond)))
+			if i == warmUp {
+				j.transactions.Store(0)
+			}
+			b.client.Produce(ctx, &kgo.Record{Topic: b.from, Key: fmt.Append(nil, i), Value: make([]byte, 200)}, nil)
+		}
+		rate := j.transactions.Load() * 1000 / (records - warmUp)
+		reading.Wait()
+		cancel()
+		reader.Close()
+		stop()
+		if len(waits) != records {
+			b.Fatalf("%s: got %d records, want %d", side.name, len(waits), records)
+		}
+		waits = waits[warmUp:]
+		slices.Sort(waits)
+		b.Logf("%s: %d transactions/s, p99 wait %d ms", side.name, rate, waits[len(waits)*99/100].Milliseconds())
+	}
 }
 
 // deploy replaces each of three members in turn, while 200 records arrive per second.
