@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/testutil/greynet"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 	"github.com/groupkit/groupkit/member/transact"
@@ -120,6 +121,26 @@ func TestPacingTradesTransactionsForLatency(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestPacingJoinsTheFetchesOfABacklog(t *testing.T) {
+	test(t, 1, func(t *testing.T, p *pipeline) {
+		for range 30 {
+			p.send(20)
+		}
+		link := p.link()
+		link.OnRequest(func(_ *greynet.Conn, key kmsg.Key) {
+			if key == kmsg.Fetch {
+				time.Sleep(50 * time.Millisecond)
+			}
+		})
+		ends := p.watch(kmsg.EndTxn)
+		p.runOver(link, 10*time.Second, config(kgo.FetchMaxPartitionBytes(100)), forward) // one producer batch per fetch
+		p.expect()
+		if got := len(ends()); got > 6 {
+			t.Errorf("got %d transactions for 30 fetches, want at most 6", got)
+		}
+	})
 }
 
 func TestPacingLetsNoSlowTransactionDelayAnother(t *testing.T) {

@@ -15,6 +15,9 @@ func (b *Buffer) NewAccount() Account { return Account{buffer: b} }
 // Room returns how many bytes are left of the partition's share.
 func (a *Account) Room() int64 { return a.buffer.share.Load() - a.bytes }
 
+// IsHalfFull reports whether the partition uses at least half of its share.
+func (a *Account) IsHalfFull() bool { return a.bytes >= a.Room() }
+
 // IsFull reports whether fetching has to pause. blocked means that the records wait for the user.
 func (a *Account) IsFull(blocked bool) bool { return a.bytes > a.buffer.limit(blocked) }
 

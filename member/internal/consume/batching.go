@@ -11,6 +11,8 @@ const (
 	shortCall = 500 * time.Millisecond
 	// shortCallGrowth limits how far the speed of a few records is extrapolated.
 	shortCallGrowth = 8
+	// backlogWait is how long a transaction on a backlog waits for further fetches.
+	backlogWait = 500 * time.Millisecond
 )
 
 // batching says how many queued records make one handler call.
@@ -20,19 +22,11 @@ type batching struct {
 	wait    time.Duration    // for a full batch, from when the oldest record was queued
 	learned int              // a further limit on records; 0 if there is none
 	paced   func() time.Time // see callstate.Call.NextDue; may be nil
+	backlog int64            // the bytes in one poll that indicate a backlog; used only with paced
 }
 
 // limit returns how many of n records a call may take.
 func (b batching) limit(n int) int { return min(n, cmp.Or(b.records, n), cmp.Or(b.learned, n)) }
-
-// due returns when a batch that is not full gets its call, if its oldest record was queued at the given time.
-func (b batching) due(queued time.Time) time.Time {
-	due := queued.Add(b.wait)
-	if b.paced != nil && b.paced().After(due) {
-		return b.paced()
-	}
-	return due
-}
 
 // A callSizer learns from a partition's calls how many records the next one should get. The partition's lock
 // guards it.
@@ -54,6 +48,7 @@ func (s *callSizer) next(r *Run) batching {
 	}
 	limits := batching{records: r.cfg.MaxBatch, bytes: int64(r.consumer.fetcher.PartitionBytes()), wait: r.cfg.BatchWait, learned: s.limit}
 	if r.transacted { // fewer, larger transactions are faster
+		limits.backlog = limits.bytes / 4
 		limits.bytes = math.MaxInt32
 		limits.paced = s.paced
 	}

@@ -163,12 +163,28 @@ func (p *partition) nextLocked(limits batching) int {
 			return 0
 		}
 	} else if mayWait && !p.fetch.IsPaused() {
-		if due := limits.due(p.queue.oldest().queued); time.Now().Before(due) {
+		if due := p.partialDueLocked(limits); time.Now().Before(due) {
 			p.queue.waitUntil(due)
 			return 0
 		}
 	}
 	return p.dueLocked(n)
+}
+
+// partialDueLocked returns when a batch that is not full gets its call.
+func (p *partition) partialDueLocked(limits batching) time.Time {
+	queued := p.queue.oldest().queued
+	if limits.paced == nil {
+		return queued.Add(limits.wait)
+	}
+	wait := max(limits.wait, limits.paced().Sub(queued))
+	newest := p.queue.newest()
+	hasBacklog := newest.wire >= limits.backlog && newest.next.Offset < p.fetch.End()
+	// The other half of the share is for the fetches during the transaction.
+	if hasBacklog && !p.queue.memory.IsHalfFull() {
+		wait = max(wait, backlogWait)
+	}
+	return queued.Add(wait)
 }
 
 // dueLocked returns how many of the oldest queued records, up to limit, precede the first retry that is not due.

@@ -32,6 +32,9 @@ func (q *recordQueue) isEmpty() bool { return len(q.batches) == 0 }
 // oldest returns the oldest batch of a queue that is not empty.
 func (q *recordQueue) oldest() *batch { return &q.batches[0] }
 
+// newest returns the newest batch of a queue that is not empty.
+func (q *recordQueue) newest() *batch { return &q.batches[len(q.batches)-1] }
+
 // count returns the number of records.
 func (q *recordQueue) count() (n int) {
 	for i := range q.batches {
