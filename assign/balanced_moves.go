@@ -14,7 +14,10 @@ func (p *problem) limitMoves(limit int, uniform, force bool) {
 		return
 	}
 	for limit > 0 {
-		chosen := l.best(limit)
+		chosen := l.reunion()
+		if chosen == nil {
+			chosen = l.best(limit)
+		}
 		if chosen == nil {
 			chosen = l.cycle(limit)
 		}
@@ -30,6 +33,7 @@ func (p *problem) limitMoves(limit int, uniform, force bool) {
 		}
 	}
 	p.postponed = l.pending
+	p.leavesSplit = l.reunion() != nil
 	for _, list := range l.from {
 		for _, mv := range list {
 			p.placed[mv.lane][mv.unit] = mv.owner
@@ -137,6 +141,21 @@ func (l *moveLimit) best(limit int) []move {
 	return []move{*best}
 }
 
+// reunion returns a move of a partition whose number is split, or nil.
+func (l *moveLimit) reunion() []move {
+	if l.p.split == nil {
+		return nil
+	}
+	for _, list := range l.from {
+		for _, mv := range list {
+			if l.p.split[mv.lane][mv.unit] {
+				return []move{mv}
+			}
+		}
+	}
+	return nil
+}
+
 // first returns any move of at most limit partitions, or nil.
 func (l *moveLimit) first(limit int) []move {
 	for _, list := range l.from {
@@ -225,4 +244,7 @@ func (l *moveLimit) do(mv move) {
 	l.count[mv.owner] -= mv.partitions
 	l.count[mv.to] += mv.partitions
 	l.pending -= int(mv.partitions)
+	if l.p.split != nil {
+		l.p.split[mv.lane][mv.unit] = true
+	}
 }

@@ -30,7 +30,9 @@ type problem struct {
 	owner        [][]int32   // lane → unit → current owner if still eligible, or unassigned
 	placed       [][]int32   // lane → unit → member: the result
 	unmet        []Unmet
-	postponed    int // see Plan.Postponed
+	postponed    int          // see Plan.Postponed
+	split        splitNumbers // nil except in LimitMoves
+	leavesSplit  bool         // see Plan.Split
 
 	claimed bool // at least one unit has an owner
 	caps    *caps
@@ -278,6 +280,7 @@ func (p *problem) plan() Plan {
 	p.reportCaps()
 	plan.Unmet = sortUnmet(p.unmet)
 	plan.Postponed = p.postponed
+	plan.Split = p.leavesSplit
 	return plan
 }
 

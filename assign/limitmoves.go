@@ -13,8 +13,9 @@ import "slices"
 // Partition counts can be uneven until the plan is reached.
 //
 // LimitMoves moves single partitions. If the assignor keeps topics
-// co-partitioned, equal partition numbers can be on different members until the
-// last move, and a join misses matches meanwhile. If that is not acceptable, use
+// co-partitioned, equal partition numbers can be on different members between two
+// plans, and a join misses matches meanwhile. The next plan makes those moves
+// first; see [Plan.Split]. If that is not acceptable, use
 // [Balanced.CoPartition] with [Balanced.MaxMoves], which moves them together.
 //
 // If the assignor gives a member a partition that it refuses (see
@@ -45,14 +46,40 @@ func LimitMoves(a Assignor, most int) Assignor {
 			}
 		}
 		p.dropRefusedMoves()
+		p.split = p.findSplitNumbers()
 		p.limitMoves(max(most, 1), p.uniform(), true)
 		p.unmet = nil
 		limited := p.plan()
 		limited.Unmet, limited.Data = plan.Unmet, plan.Data
 		limited.Postponed += plan.Postponed
+		limited.Split = limited.Split || plan.Split
 		return limited, nil
 	}
 	return builtin{assignorFunc{a.Name(), limit}}
+}
+
+// splitNumbers says, by topic and partition, whether a partition that has not moved yet is apart from the same
+// number in a co-partitioned topic. Co-partitioned topics share one slice.
+type splitNumbers [][]bool
+
+// findSplitNumbers takes topics of several partitions for co-partitioned if they are placed alike. Each lane must
+// be one topic.
+func (p *problem) findSplitNumbers() splitNumbers {
+	split := make(splitNumbers, len(p.placed))
+	for t, placed := range p.placed {
+		first := slices.IndexFunc(p.placed[:t], func(other []int32) bool { return slices.Equal(placed, other) })
+		if first < 0 || len(placed) == 1 {
+			split[t] = make([]bool, len(placed))
+			continue
+		}
+		split[t] = split[first]
+		for n := range placed {
+			if p.owner[t][n] != p.owner[first][n] {
+				split[t][n] = true
+			}
+		}
+	}
+	return split
 }
 
 // dropRefusedMoves reverts the moves that the leader would undo because of a refusal. They would use up the

@@ -37,6 +37,12 @@ type Plan struct {
 	// AutoBalance and ReplanOnLoad continue their own rebalances at their own pace,
 	// and member.Balancer cannot trigger any.
 	Postponed int `json:"postponed,omitempty"`
+
+	// Split reports that a postponed move leaves equal partition numbers of
+	// co-partitioned topics on different members. [LimitMoves] sets it. The leader
+	// then continues even for AutoBalance and ReplanOnLoad, and allows ten plans
+	// without progress instead of three.
+	Split bool `json:"split,omitempty"`
 }
 
 // An Assignment maps member IDs to partitions. Assignments returned by this

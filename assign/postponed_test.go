@@ -44,3 +44,17 @@ func TestLimitMovesSkipsAPairThatItsReceiverRefuses(t *testing.T) {
 		t.Errorf("got %s for b and %d postponed moves, want %s and none", got, plan.Postponed, want)
 	}
 }
+
+func TestLimitMovesFinishesAPartitionNumberFirst(t *testing.T) {
+	g := pairsOnOneMember()
+	for i, want := range []string{"[{s [2]}]", "[{s [2]} {t [2]}]", "[{s [2 3]} {t [2]}]", "[{s [2 3]} {t [2 3]}]"} {
+		plan := mustAssign(t, assign.LimitMoves(assign.Range(), 1), g).Clone()
+		wantSplit := i%2 == 0
+		if got := fmt.Sprint(plan.Assignment["b"]); got != want || plan.Split != wantSplit {
+			t.Fatalf("got %s for b and Split %t, want %s and %t", got, plan.Split, want, wantSplit)
+		}
+		for m := range g.Members {
+			g.Members[m].Owned = plan.Assignment[g.Members[m].ID]
+		}
+	}
+}

@@ -47,6 +47,9 @@ func (h *history) advance(plan assign.Plan) {
 	g := randomgroup.Owning(h.group, plan)
 	h.change(&g)
 	g = withSubscribedTopics(g)
+	if !h.config.accepts(g) {
+		g = randomgroup.Owning(h.group, plan)
+	}
 	if h.config.accepts(g) {
 		h.group = g
 	}
