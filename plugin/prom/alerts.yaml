@@ -44,3 +44,12 @@ groups:
           severity: ticket
         annotations:
           summary: The assignor, OnPlan or Weights of group {{ $labels.group }} keeps failing, so partitions may be unbalanced or unassigned. The leader's log or Health().Err gives the cause.
+
+      # If ReplanOnLoad.Every exceeds the range, raise both the range and "for".
+      - alert: MemberLoadUnknown
+        expr: sum by (group) (increase(groupkit_events_total{kind="load-unknown"}[7m])) > 0
+        for: 10m
+        labels:
+          severity: ticket
+        annotations:
+          summary: The leader of group {{ $labels.group }} cannot determine the load, so it does not balance by load. Its log gives the cause.

@@ -171,6 +171,10 @@ func TestAlertsFireForStuckMembersOnly(t *testing.T) {
 		{"assignor fails briefly", func(s *scene) { s.failAssignor(2 * time.Minute) }, nil},
 
 		{"assignor keeps failing", func(s *scene) { s.failAssignor(time.Hour) }, []string{`alertname="MemberAssignorFailing"`}},
+		{"Weights keeps failing with ReplanOnLoad", func(s *scene) {
+			s.cfg.ReplanOnLoad.Every = time.Minute
+			s.cfg.Weights = func(context.Context, []assign.Topic) (map[string][]float64, error) { return nil, errors.New("down") }
+		}, []string{`alertname="MemberLoadUnknown"`}},
 		{"paused with a backlog", func(s *scene) { s.pause(10_000) }, []string{lagHigh}},
 		{"outage", func(s *scene) { s.failAndDecide(member.Retry) }, []string{blocked(member.BlockedByFailure)}},
 		{"outage with StallTimeout", func(s *scene) {

@@ -320,10 +320,16 @@ func (g *Group) IsEager() bool {
 	return g.membership.eager
 }
 
-// PlanFailure returns why the group's assignment is a fallback, or nil. Only the leader knows.
+// PlanFailure returns why the group's assignment is a fallback or ReplanOnLoad has no weights, or nil. Only the
+// leader knows.
 func (g *Group) PlanFailure() error {
-	if r := g.lastAdopted(); r != nil {
+	if r := g.lastAdopted(); r != nil && r.Failure() != nil {
 		return r.Failure()
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if t := g.terms.current; t != nil {
+		return t.loadErr
 	}
 	return nil
 }

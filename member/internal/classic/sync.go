@@ -85,6 +85,7 @@ func (g *Group) synced(s syncResult) {
 // first rebalance under its member ID.
 func (g *Group) followLocked(owned []assign.TopicPartitions) (restarted bool) {
 	g.adopted = nil
+	g.planner.Follow()
 	g.trigger.take()
 	if g.client != nil {
 		id, _ := g.client.GroupMetadata()

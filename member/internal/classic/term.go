@@ -21,6 +21,7 @@ type term struct {
 	*leadership.Term
 	won        time.Time            // its lease and TakeoverDelay count from here
 	rebalances []*planner.Rebalance // that one and later ones, until the token is known; guarded by the Group's lock
+	loadErr    error                // of ReplanOnLoad's last check; guarded by the Group's lock
 }
 
 // terms are this member's terms. The Group's lock guards them.

@@ -162,11 +162,18 @@ func (g *Group) watchLoad(t *term, s kgox.Settings) {
 		if r == nil || !r.IsComplete() {
 			continue // another assignment is about to follow
 		}
-		switch group, err := g.planner.Reweigh(ctx, r, s); {
+		group, err := g.planner.Reweigh(ctx, r, s)
+		if err != nil {
+			err = fmt.Errorf("cannot determine the load: %w", err)
+		}
+		g.mu.Lock()
+		t.loadErr = err
+		g.mu.Unlock()
+		switch {
 		case ctx.Err() != nil:
 			return
 		case err != nil:
-			t.Emit(events.Event{Kind: events.LoadUnknown, Err: fmt.Errorf("cannot determine the load: %w", err)})
+			t.Emit(events.Event{Kind: events.LoadUnknown, Err: err})
 		default:
 			if imbalance := replan.Imbalance(group, r.Sent()); watch.Check(imbalance, r.Sent().Assignment) {
 				g.replanForLoad(fmt.Sprintf("the highest member load is %.2f times the lower bound", imbalance))

@@ -64,11 +64,13 @@ func TestReasonsStayBoundedWhileRebalancesFail(t *testing.T) {
 // watch runs watchLoad for a new term. end cancels the term, and waits for watchLoad to return.
 func (l *leader) watch() (end func()) {
 	current := &term{Term: leadership.New(l.t.Context(), leadership.Info{}, l.events.Emit)}
+	l.terms.current = current
 	var running sync.WaitGroup
 	running.Go(func() { l.watchLoad(current, l.settings) })
 	return func() {
 		current.Cancel(lease.ErrLost)
 		running.Wait()
+		l.terms.current = nil
 	}
 }
 
@@ -104,6 +106,9 @@ func TestALeaderReplansWhenTheLoadStaysUneven(t *testing.T) {
 		}
 		weights.Store(nil)
 		wantReplanAfter(2*time.Minute, false)
+		if l.PlanFailure() == nil {
+			t.Error("got no failure while Weights fails, want its error")
+		}
 		uneven := make([]float64, 4)
 		for _, n := range first["me"] {
 			uneven[n] = 1
@@ -111,6 +116,9 @@ func TestALeaderReplansWhenTheLoadStaysUneven(t *testing.T) {
 		weights.Store(&uneven)
 		wantReplanAfter(time.Minute, false)
 		wantReplanAfter(time.Minute, true)
+		if err := l.PlanFailure(); err != nil {
+			t.Errorf("got %v after Weights has recovered, want no failure", err)
+		}
 		end()
 		if unknown, fallbacks := len(l.eventsOf(events.LoadUnknown)), len(l.eventsOf(events.Fallback)); unknown != 2 || fallbacks > 0 {
 			t.Errorf("got %d LoadUnknown and %d Fallback events, want 2 and 0", unknown, fallbacks)

@@ -112,7 +112,7 @@ func (r *Rebalance) wasHeld(identity string) bool {
 // other unowned partitions go to the members that are present.
 func (r *Rebalance) keepHeld() assign.Plan {
 	present := r.present()
-	plan := keepTogether(present, r.previousTarget())
+	plan := keepTogether(present, r.previousTarget(), precedent{})
 	owners := present.Ownership().Owners()
 	reserved := make(assign.Assignment, len(r.held))
 	for id, h := range r.held {

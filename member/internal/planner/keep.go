@@ -11,15 +11,16 @@ import (
 // co-partitioned, so an unowned partition goes to the first of these subscribers:
 //
 //  1. The owner of the same partition number in a topic that looks co-partitioned; see alignedTopics.
-//  2. The owner of an equally numbered partition that was on the same member in previous, which may be nil.
+//  2. The owner of an equally numbered partition that was on the same member in previous.
 //  3. The one with the fewest partitions.
-func keepTogether(g assign.Group, previous assign.Assignment) assign.Plan {
+//
+// proposed is the assignor's plan if OnPlan rejected it.
+func keepTogether(g assign.Group, previous, proposed precedent) assign.Plan {
 	topics := keptTopics(g)
-	alignTopics(topics)
-	formerOwners := previous.Owners()
+	alignTopics(topics, previous, proposed)
 	remaining := slices.Clone(topics)
 	for n := 0; len(remaining) > 0; n++ {
-		placeNumber(remaining, int32(n), formerOwners)
+		placeNumber(remaining, int32(n), previous.owners)
 		remaining = slices.DeleteFunc(remaining, func(t *keptTopic) bool { return len(t.owners) == n+1 })
 	}
 	plan := assign.NewPlan(g)
@@ -31,6 +32,40 @@ func keepTogether(g assign.Group, previous assign.Assignment) assign.Plan {
 	plan.Assignment.Sort()
 	return plan
 }
+
+// A precedent is an earlier plan, which can prove that two topics are not joined. The zero value proves nothing.
+type precedent struct {
+	members map[string]*assign.Member
+	owners  map[string]map[int32]string
+}
+
+func newPrecedent(g assign.Group, a assign.Assignment) precedent {
+	return precedent{members: membersByID(g.Members), owners: a.Owners()}
+}
+
+// separates reports whether the plan split a partition number between members that subscribe to both topics.
+func (p precedent) separates(a, b string) bool {
+	for n, owner := range p.owners[a] {
+		other := p.owners[b][n]
+		if owner != other && p.subscribes(owner, b) && p.subscribes(other, a) {
+			return true
+		}
+	}
+	return false
+}
+
+func (p precedent) subscribes(id, topic string) bool {
+	m := p.members[id]
+	if m == nil {
+		return false
+	}
+	_, found := slices.BinarySearch(m.Topics, topic)
+	return found
+}
+
+// mayBeJoined reports whether topics with these partition counts can count as co-partitioned. Topics with one
+// partition do not, or all of them would be tied to one member.
+func mayBeJoined(partitions, others int) bool { return partitions == others && partitions > 1 }
 
 // A keeper is a member with the number of partitions that it has so far.
 type keeper struct {
@@ -89,15 +124,15 @@ func staticFirst(a, b assign.Member) int {
 	return cmp.Or(byInstance, cmp.Compare(a.ID, b.ID))
 }
 
-// alignedTopics look co-partitioned: they have equally many partitions, and no partition number is split
-// between members. Topics with one partition are exempt, or all unowned ones would go to one member.
+// alignedTopics look co-partitioned: they may be joined, and no partition number is split between members,
+// now or in a precedent.
 type alignedTopics struct {
 	first  *keptTopic
 	owners []*keeper // by partition number, in any of the topics
 }
 
 func (a *alignedTopics) admits(t *keptTopic) bool {
-	if len(t.owners) != len(a.owners) || len(t.owners) == 1 {
+	if !mayBeJoined(len(t.owners), len(a.owners)) {
 		return false
 	}
 	for n, owner := range t.owners {
@@ -112,10 +147,12 @@ func (a *alignedTopics) admits(t *keptTopic) bool {
 }
 
 // alignTopics sets keptTopic.aligned.
-func alignTopics(topics []*keptTopic) {
+func alignTopics(topics []*keptTopic, previous, proposed precedent) {
 	var sets []*alignedTopics
 	for _, t := range topics {
-		at := slices.IndexFunc(sets, func(a *alignedTopics) bool { return a.admits(t) })
+		at := slices.IndexFunc(sets, func(a *alignedTopics) bool {
+			return a.admits(t) && !previous.separates(a.first.name, t.name) && !proposed.separates(a.first.name, t.name)
+		})
 		if at < 0 {
 			at = len(sets)
 			sets = append(sets, &alignedTopics{first: t, owners: make([]*keeper, len(t.owners))})

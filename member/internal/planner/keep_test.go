@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -37,7 +38,7 @@ func TestFallbackKeepsCoPartitioning(t *testing.T) {
 			before.Assignment = nil // the leader is new
 		}
 
-		plan := keepTogether(g, before.Assignment)
+		plan := keepTogether(g, newPrecedent(g, before.Assignment), precedent{})
 		owners := plan.Assignment.Owners()
 		if err := assign.Validate(g, plan); err != nil || assign.Measure(g, plan).MovedPartitions > 0 || splitsAny(owners["b"], owners["c"]) {
 			t.Fatalf("got %v and error %v for %+v, want no moves, and b and c together", plan.Assignment, err, g)
@@ -61,7 +62,7 @@ func TestFallbackIsKeepWithoutCoPartitioning(t *testing.T) {
 			}
 			g.Members = append(g.Members, m)
 		}
-		if got, want := keepTogether(g, nil).Assignment, assign.Keep(g).Assignment; !got.Equal(want) {
+		if got, want := keepTogether(g, precedent{}, precedent{}).Assignment, assign.Keep(g).Assignment; !got.Equal(want) {
 			t.Fatalf("got %v for %+v, want %v", got, g, want)
 		}
 	}
@@ -70,8 +71,10 @@ func TestFallbackIsKeepWithoutCoPartitioning(t *testing.T) {
 func TestFallbackEndsADeploymentThatAddsATopicWithWholePairs(t *testing.T) {
 	g := assign.Group{Topics: []assign.Topic{{Name: "a", Partitions: 10}, {Name: "b", Partitions: 10}}}
 	var plan assign.Plan
+	var previous precedent
 	rebalance := func() {
-		plan = keepTogether(g, plan.Assignment)
+		plan = keepTogether(g, previous, precedent{})
+		previous = newPrecedent(g.Clone(), plan.Assignment)
 		for i, m := range g.Members {
 			g.Members[i].Owned = plan.Assignment[m.ID]
 		}
@@ -88,5 +91,32 @@ func TestFallbackEndsADeploymentThatAddsATopicWithWholePairs(t *testing.T) {
 	}
 	if owners := plan.Assignment.Owners(); splitsAny(owners["a"], owners["b"]) {
 		t.Errorf("got %v, want a and b together", plan.Assignment)
+	}
+}
+
+func TestFallbackSpreadsTopicsThatAPlanHasSplit(t *testing.T) {
+	var g assign.Group
+	var names []string
+	for i := range 50 {
+		names = append(names, fmt.Sprintf("t%02d", i))
+		g.Topics = append(g.Topics, assign.Topic{Name: names[i], Partitions: 2})
+	}
+	for i := range 10 {
+		g.Members = append(g.Members, assign.Member{ID: fmt.Sprint(i), Topics: names})
+	}
+	spread, err := assign.RoundRobin().Assign(g)
+	if err != nil {
+		t.Fatal(err)
+	}
+	veto := func(context.Context, Proposal) (assign.Plan, error) { return assign.Plan{}, ErrVeto }
+	for name, r := range map[string]*Rebalance{
+		"vetoed plan":   newPlanner(Config{OnPlan: veto}, nil).Begin(Input{Protocol: eager(assign.RoundRobin())}),
+		"previous plan": newPlanner(Config{}, nil).Begin(Input{Protocol: eager(unavailable), Previous: &Rebalance{group: g, target: spread}}),
+	} {
+		r.group = g
+		r.in.Settings = settings
+		if got := r.decide().Assignment.Count("0"); got != 10 {
+			t.Errorf("%s: got %d partitions for the first member, want 10", name, got)
+		}
 	}
 }

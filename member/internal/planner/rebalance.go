@@ -70,10 +70,11 @@ type Rebalance struct {
 	planned     bool
 	review      *assign.Review // of group; created on demand, and dropped after planning
 	causes      []events.Cause
-	target      assign.Plan // the assignment that the group converges to
-	provisional bool        // target is a fallback, so the next rebalance computes a new one
-	kept        bool        // decide returned the current ownership because of a veto or a failure
-	sent        assign.Plan // target without the withheld partitions
+	target      assign.Plan       // the assignment that the group converges to
+	provisional bool              // target is a fallback, so the next rebalance computes a new one
+	kept        bool              // decide returned the current ownership because of a veto or a failure
+	rejected    assign.Assignment // the proposal, if OnPlan vetoed it or failed
+	sent        assign.Plan       // target without the withheld partitions
 	encoded     groupmeta.Assignments
 	sentAt      time.Time // just before SyncGroup
 	unconfirmed []string  // topics whose partition count no broker confirmed

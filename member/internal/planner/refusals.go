@@ -77,6 +77,10 @@ func (u unit) move(a assign.Assignment, from, to string) {
 func moveRefused(g assign.Group, plan *assign.Plan, refused []refusal) {
 	a := plan.Assignment
 	planned := a.Owners()
+	sizes := make(map[string]int, len(g.Topics))
+	for _, t := range g.Topics {
+		sizes[t.Name] = int(t.Partitions)
+	}
 	for _, r := range refused {
 		from := r.member.ID
 		moving := unitOf(a[from], r.Partition)
@@ -85,7 +89,10 @@ func moveRefused(g assign.Group, plan *assign.Plan, refused []refusal) {
 		}
 		to := receiver(g, a, moving)
 		if to == "" { // partitions that share the member by chance must not prevent the move
-			moving = slices.DeleteFunc(moving, func(tp kgox.TopicPartition) bool { return splitsAny(planned[r.Topic], planned[tp.Topic]) })
+			moving = slices.DeleteFunc(moving, func(tp kgox.TopicPartition) bool {
+				isJoined := mayBeJoined(sizes[r.Topic], sizes[tp.Topic]) && !splitsAny(planned[r.Topic], planned[tp.Topic])
+				return tp.Topic != r.Topic && !isJoined
+			})
 			to = receiver(g, a, moving)
 		}
 		if to == "" {

@@ -215,3 +215,26 @@ func TestTheAssignorsPlanStandsWithoutHonorRefusals(t *testing.T) {
 	refusing := l.memberWith("me", refusesFirst)
 	wantOwners(t, l.rebalance(2, refusing, l.member("you")), target)
 }
+
+func TestRefusalIsNotBlockedByATopicOfAnotherSize(t *testing.T) {
+	for _, size := range []int32{1, 2} {
+		g := refusingGroup([]string{"t"})
+		g.Topics = append(g.Topics, assign.Topic{Name: "u", Partitions: size})
+		g.Members[0].Topics = []string{"t", "u"}
+		plan, err := assignHonoringRefusals(g, assign.Range())
+		if owner, _ := plan.Owner("t", 0); err != nil || owner != "b" {
+			t.Errorf("got %v and error %v, want t[0] on b", plan.Assignment, err)
+		}
+	}
+}
+
+func TestRefusalIsHonoredIfTheAssignorFails(t *testing.T) {
+	l := newLeader(t, Config{HonorRefusals: true})
+	l.protocol = cooperative(unavailable)
+	wantOwners(t, l.rebalance(2, l.memberWith("me", refusesFirst, 0), l.member("you", 1)), owners{"me": nil, "you": {1}})
+	wantOwners(t, l.rebalance(2, l.memberWith("me", refusesFirst), l.member("you", 1)), owners{"me": nil, "you": {0, 1}})
+
+	l = newLeader(t, Config{HonorRefusals: true})
+	l.protocol = cooperative(assign.Partial(unavailable)) // its fallback would not assign a revoked partition
+	wantOwners(t, l.rebalance(2, l.memberWith("me", refusesFirst, 0), l.member("you", 1)), owners{"me": {0}, "you": {1}})
+}

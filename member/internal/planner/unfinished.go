@@ -20,6 +20,8 @@ const (
 	// maxFutileSteps is how many plans in a row may fail to reduce the postponed moves. One is not
 	// conclusive, because a heuristic or new weights can change the final assignment.
 	maxFutileSteps = 3
+	// maxFutileSplitSteps replaces it while stopping would leave a join incomplete.
+	maxFutileSplitSteps = 10
 )
 
 // A retryBackoff spaces out the retries of a failed plan. It depends on time and not on the number of
@@ -38,13 +40,23 @@ func (b *retryBackoff) next(failure error, now time.Time) time.Duration {
 	return min(max(now.Sub(b.failingSince), minRetryDelay), maxRetryDelay)
 }
 
+// Follow resets the retry backoff, because another member leads. Only kgo's group goroutine may call it.
+func (p *Planner) Follow() { p.retries = retryBackoff{} }
+
 // A convergence tracks a series of plans that postpone moves. The zero value means that none are postponed.
 type convergence struct {
-	fewest int // the lowest Plan.Postponed of the series
-	futile int // plans since that one
+	fewest  int  // the lowest Plan.Postponed of the series
+	futile  int  // plans since that one
+	split   bool // Plan.Split of the latest plan
+	forLoad bool // a load policy began the series, and decides whether more moves are worthwhile
 }
 
-func (c convergence) continues() bool { return c.fewest > 0 && c.futile < maxFutileSteps }
+func (c convergence) continues() bool {
+	if c.split {
+		return c.futile < maxFutileSplitSteps
+	}
+	return c.fewest > 0 && c.futile < maxFutileSteps && !c.forLoad
+}
 
 // converge returns the series that r's new target belongs to. previous may be nil.
 func (r *Rebalance) converge(previous *Rebalance) convergence {
@@ -52,18 +64,21 @@ func (r *Rebalance) converge(previous *Rebalance) convergence {
 	if postponed <= 0 || r.target.Assignment.Equal(r.group.Ownership()) {
 		return convergence{} // the next plan would move nothing
 	}
+	next := convergence{fewest: postponed, split: r.target.Split}
 	if previous == nil || r.hasNewInput() {
-		return convergence{fewest: postponed}
+		return next
 	}
 	series := previous.convergence
-	switch {
-	case r.in.ForLoad && !series.continues():
-		return convergence{} // the load policy decides whether more moves are worthwhile
-	case series.fewest == 0 || postponed < series.fewest:
-		return convergence{fewest: postponed}
+	if !series.continues() && (r.in.ForLoad || series.forLoad) {
+		next.forLoad = r.in.ForLoad
+		return next
 	}
-	series.futile++
-	return series
+	next.forLoad = series.forLoad
+	if series.fewest > 0 && postponed >= series.fewest {
+		next.fewest = series.fewest
+		next.futile = series.futile + 1
+	}
+	return next
 }
 
 // hasNewInput reports whether the group has changed since the previous rebalance, or the user called Replan.
@@ -77,7 +92,7 @@ func (r *Rebalance) hasNewInput() bool {
 // unfinished returns the rebalance that retries a failed plan or makes postponed moves, if one is needed.
 func (r *Rebalance) unfinished() (FollowUp, bool) {
 	switch {
-	case !r.IsComplete() || r.pause.active(): // another rebalance comes first
+	case !r.IsComplete() || r.pause.active() || len(r.held) > 0: // another rebalance comes first
 	case r.failure != nil:
 		return FollowUp{r.retryDelay, "retrying the assignment after a fallback"}, true
 	case r.convergence.continues():

@@ -3,6 +3,7 @@ package planner
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,7 +12,10 @@ import (
 	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
-var errUnavailable = errors.New("unavailable")
+var (
+	errUnavailable = errors.New("unavailable")
+	unavailable    = assign.New("unavailable", func(assign.Group) (assign.Plan, error) { return assign.Plan{}, errUnavailable })
+)
 
 func TestFallbackIsRetriedWithBackoff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -114,4 +118,52 @@ func TestPostponedMovesStopIfAPlanMovesNothing(t *testing.T) {
 	l.protocol = cooperative(assign.Balanced{MaxMoves: 1})
 	l.rebalance(4, l.member("me", 0, 1, 2, 3), l.member("you"))
 	l.wantFollowUp(false)
+}
+
+func TestFallbackIsReportedDuringAHold(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLeader(t, Config{Hold: Hold{For: time.Minute}})
+		l.protocol = cooperative(unavailable)
+		owned := l.rebalance(4, l.member("me"), static("i", l.member("s")))
+		l.rebalance(4, l.member("me", owned["me"]...))
+		l.wantFollowUpsAfter(time.Minute)
+		if got := l.adopted.Failure(); !errors.Is(got, errUnavailable) {
+			t.Errorf("got the failure %v, want %v", got, errUnavailable)
+		}
+	})
+}
+
+func TestPostponedMovesOfALoadPolicyEndWithWholePartitionNumbers(t *testing.T) {
+	topics := []string{"s", "t", "u"}
+	g := assign.Group{Members: []assign.Member{{ID: "a", Topics: topics}, {ID: "b", Topics: topics}}}
+	for _, name := range topics {
+		g.Topics = append(g.Topics, assign.Topic{Name: name, Partitions: 4})
+		g.Members[0].Owned = append(g.Members[0].Owned, assign.TopicPartitions{Topic: name, Partitions: []int32{0, 1, 2, 3}})
+	}
+	previous := new(Rebalance)
+	for first := true; first || previous.convergence.continues(); first = false {
+		r := newPlanner(Config{}, nil).Begin(Input{Protocol: eager(assign.LimitMoves(assign.Range(), 1)), Settings: settings, ForLoad: first})
+		r.group = g
+		r.target = r.decide()
+		r.convergence = r.converge(previous)
+		for i, m := range g.Members {
+			g.Members[i].Owned = r.target.Assignment[m.ID]
+		}
+		previous = r
+	}
+	if got, want := fmt.Sprint(g.Members[1].Owned), "[{s [2]} {t [2]} {u [2]}]"; got != want {
+		t.Errorf("got %s for b, want %s", got, want)
+	}
+}
+
+func TestFallbackBackoffEndsWithTheLeadership(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLeader(t, Config{})
+		l.protocol = cooperative(unavailable)
+		l.rebalance(1, l.member("me"))
+		l.planner.Follow()
+		time.Sleep(time.Hour)
+		l.rebalance(1, l.member("me", 0))
+		l.wantFollowUpsAfter(minRetryDelay)
+	})
 }
