@@ -62,7 +62,8 @@ const (
 	// For the open function and Start, see [Config.StartTimeout].
 	//
 	// The member refuses the partition until 5 minutes after its last stalled call
-	// has returned. A later rebalance can then return the partition. If it stalls
+	// has returned. It then triggers a rebalance if it has fewer partitions than
+	// before the stall. If the partition stalls
 	// here again within an hour, the next refusal lasts twice as long, up to a day.
 	//
 	// A record that stalls every member stops moving once all of them refuse its
@@ -76,7 +77,8 @@ const (
 	//   - No other member subscribes to the topic.
 	//   - An [assign.Pin] allows only this member to own the partition.
 	//   - [HooksConfig.OnPlan] ignores the request, which it can see in
-	//     [assign.Member.Refused].
+	//     [assign.Member.Refused], or it vetoes the plan or fails.
+	//   - A partial assignor fails, or a [Hold] is in effect.
 	//
 	// With [assign.Balanced.CoPartition], the co-partitioned partitions move too.
 	// If the assignor ignores the request, as [assign.Range] does, the leader moves

@@ -67,7 +67,7 @@ func New(cfg Config) *Consumer {
 	})
 	co.starts = startOffsets{co, &co.cfg}
 	co.snapshots = callstate.NewSnapshotPool(cfg.BufferBytes / 4)
-	co.refusals = newRefusals(co.owns, func(now bool) { co.cfg.RefusedChanged(now) })
+	co.refusals = newRefusals(co.owns, co.countOwned, func(now bool) { co.cfg.RefusedChanged(now) })
 	return co
 }
 
@@ -306,6 +306,12 @@ func (co *Consumer) lookup(tp topicPartition) *partition {
 }
 
 func (co *Consumer) owns(tp topicPartition) bool { return co.lookup(tp) != nil }
+
+func (co *Consumer) countOwned() int {
+	co.mu.Lock()
+	defer co.mu.Unlock()
+	return len(co.partitions)
+}
 
 func byTopic(parts iter.Seq[topicPartition]) map[string][]int32 {
 	numbers := make(map[string][]int32)

@@ -1,6 +1,7 @@
 package consume
 
 import (
+	"cmp"
 	"sync"
 	"time"
 )
@@ -29,11 +30,14 @@ const (
 // A record that stalls every member moves until all of them refuse it. Repeated refusals last longer, so
 // that this also happens in a group where the first would expire before the last begins. The last owner
 // then repeats its request with backoff, because the others may have recovered.
+//
+// An expiry triggers a rebalance only if the member got nothing in exchange, and would otherwise stay underused.
 type refusals struct {
 	owns    func(topicPartition) bool
+	owned   func() int     // the number of owned partitions
 	changed func(now bool) // see Config.RefusedChanged
 
-	mu      sync.Mutex // held during owns and refusal.state
+	mu      sync.Mutex // held during owns, owned and refusal.state
 	entries map[topicPartition]*refusal
 }
 
@@ -41,6 +45,7 @@ type refusal struct {
 	state    func() stallState // nil once the refusal has expired
 	stalled  time.Time         // when the call was last seen hanging
 	duration time.Duration     // from stalled to the expiry
+	owned    int               // partitions that the member had when it first told the leader
 
 	requested time.Time     // when the refusal last triggered a rebalance
 	backoff   time.Duration // from requested to the next request
@@ -48,8 +53,8 @@ type refusal struct {
 
 func (r *refusal) isActive() bool { return r.state != nil }
 
-func newRefusals(owns func(topicPartition) bool, changed func(now bool)) *refusals {
-	return &refusals{owns: owns, changed: changed, entries: make(map[topicPartition]*refusal)}
+func newRefusals(owns func(topicPartition) bool, owned func() int, changed func(now bool)) *refusals {
+	return &refusals{owns: owns, owned: owned, changed: changed, entries: make(map[topicPartition]*refusal)}
 }
 
 // add refuses a partition whose call has just stalled. The next update tells the leader.
@@ -91,8 +96,10 @@ func (rs *refusals) update() {
 			withdrawn = true
 		case now.Sub(r.stalled) >= r.duration:
 			r.state = nil
+			requested = requested || rs.owned() < r.owned
 			withdrawn = true
 		case r.requested.IsZero() || keepsStalling:
+			r.owned = cmp.Or(r.owned, rs.owned())
 			r.requested = now
 			r.backoff = min(2*max(r.backoff, r.duration), maxRefusalTime)
 			requested = true

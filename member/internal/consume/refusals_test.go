@@ -23,10 +23,12 @@ func TestRefusals(t *testing.T) {
 	for name, c := range map[string]struct {
 		stalls                []int
 		state                 func(minute int) stallState
+		shrinks               bool
 		stays                 bool
 		requests, withdrawals []int
 	}{
 		"outlasts the call":        {stalls: []int{0}, state: returned, requests: []int{0}, withdrawals: []int{5}},
+		"reclaims its share":       {stalls: []int{0}, state: returned, shrinks: true, requests: []int{0, 5}, withdrawals: []int{5}},
 		"lasts while a call hangs": {stalls: []int{0}, state: returnsAt(31, stallReturned), requests: []int{0}, withdrawals: []int{35}},
 		"ends with a start":        {stalls: []int{0}, state: returnsAt(2, stallResolved), requests: []int{0}, withdrawals: []int{2}},
 		"is renewed silently":      {stalls: []int{0, 4, 8}, state: returned, stays: true, requests: []int{0}, withdrawals: []int{13}},
@@ -38,8 +40,14 @@ func TestRefusals(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var minute int
 				var requests, withdrawals []int
+				owned := func() int {
+					if c.shrinks && minute > 0 {
+						return 1
+					}
+					return 2
+				}
 				var rs *refusals
-				rs = newRefusals(func(topicPartition) bool { return c.stays }, func(now bool) {
+				rs = newRefusals(func(topicPartition) bool { return c.stays }, owned, func(now bool) {
 					if now {
 						requests = append(requests, minute)
 					}
