@@ -20,6 +20,8 @@ import (
 func probe(gone.T) {}
 func TestKept(t *testing.T) { helper.Help() }
 func TestProbe(t *testing.T) { probe(gone.T{}); probe(gone.T{}) }
+func TestProbeListed(t *testing.T) { probe(gone.T{}) }
+func TestProbeMislabeled(t *testing.T) { probe(gone.T{}) }
 func ExampleLimit() { probe(gone.T{}) }
 func TestChanged(t *testing.T) { if Limit() != 1 { t.Fail() } }
 func TestListed(t *testing.T) { TestChanged(t) }
@@ -72,12 +74,15 @@ func TestCompatNamesEachFailure(t *testing.T) {
 	c := refactored(t, `assign TestListed wrong-result: x
 assign TestListedPart/a wording: x
 assign TestUnlistedPart/a wording: x
+assign TestProbeListed internals: x
+assign TestProbeMislabeled corrected-rule: x
 assign TestStale internals: x
 assign TestSometimes sometimes corrected-rule: x`)
 	wantFailure(t, c, `
 assign ExampleLimit failed: exit status 2
 assign TestChanged failed: exit status 1
 assign TestProbe failed: exit status 2
+assign TestProbeMislabeled no longer compiles, which only a skip entry of the kind internals excuses
 assign TestStale has a stale skip entry: it does not fail
 assign TestUnlistedPart failed: exit status 1
 Restore`)

@@ -11,12 +11,13 @@ import (
 
 const skipFile = "tools/compat/skips.txt"
 
-var skipEntry = regexp.MustCompile(`^(\S+)\s+(\S+)\s+(sometimes\s+)?(?:internals|wording|wrong-result|corrected-rule):\s+\S`)
+var skipEntry = regexp.MustCompile(`^(\S+)\s+(\S+)\s+(sometimes\s+)?(internals|wording|wrong-result|corrected-rule):\s+\S`)
 
 // A skip is a released test that is expected to fail.
 type skip struct {
 	name      string // of a test or subtest
 	sometimes bool   // it may also pass
+	internals bool   // it may also fail to compile
 }
 
 // test returns the name of the top-level test.
@@ -43,7 +44,7 @@ func readSkips(file string, old *release) (map[string][]skip, error) {
 			continue
 		}
 		pkg := match[1]
-		s := skip{name: match[2], sometimes: match[3] != ""}
+		s := skip{name: match[2], sometimes: match[3] != "", internals: match[4] == "internals"}
 		if !slices.Contains(old.packages(), pkg) || !slices.Contains(old.tests(pkg), s.test()) {
 			errs = append(errs, fmt.Errorf("%s:%d: the release has no public test %s in %s: remove the entry", skipFile, i+1, s.test(), pkg))
 		}
