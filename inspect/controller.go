@@ -191,6 +191,9 @@ func (in *Inspector) addMetadataController(ctx context.Context, metadata *kmsg.M
 	switch {
 	case err == nil:
 		answer.Data = Controller{Node: &node, Source: new("Metadata")}
+	case errors.Is(err, rpc.ErrNoController):
+		unsupported.Message = fmt.Sprintf("cannot determine the controller: the brokers do not support DescribeQuorum, and %v", err)
+		answer.missing(unsupported)
 	case errors.Is(err, rpc.ErrRandomController), errors.Is(err, rpc.ErrUnclearController):
 		unsupported.Message = fmt.Sprintf("cannot determine the controller: the brokers do not support DescribeQuorum, and %v; if the cluster uses ZooKeeper, read the /controller znode with --zookeeper or package inspect/zk", err)
 		answer.missing(unsupported)

@@ -25,32 +25,52 @@ const (
 // errSearchUnfinished means that the caller's deadline ended a search that was making progress.
 var errSearchUnfinished = errors.New("the search of the log is unfinished")
 
-// searchOldLeaders continues a search that the budget has ended, for the stable classic groups whose
-// leader is still unknown. Only ctx limits it.
-func (in *Inspector) searchOldLeaders(ctx context.Context, topic *rpc.OffsetsTopic, result *readRecords, joined map[string]joinedWith, progress *searchProgress) {
-	if !errors.Is(result.err, rpc.ErrBudget) && !errors.Is(result.err, errLogWait) {
-		return
+// searchOldLeaders continues the searches that the budget has ended. Only ctx limits it. It reads the start of
+// every log first, so that a few long searches do not use up the time of short ones.
+func (in *Inspector) searchOldLeaders(ctx context.Context, topic *rpc.OffsetsTopic, results []readRecords, joined map[string]joinedWith) {
+	progress := &searchProgress{report: in.logProgress}
+	searches := make([]leaderSearch, len(results))
+	for i := range results {
+		searches[i] = leaderSearch{wanted: oldGroups(&results[i]), joined: joined, result: &results[i], progress: progress}
 	}
-	search := leaderSearch{wanted: map[string]*Group{}, joined: joined, found: &result.found, progress: progress}
+	eachLog(searches, func(s *leaderSearch) {
+		if len(s.wanted) == 0 {
+			return
+		}
+		// The backward search covers these offsets too, and reports any lasting error.
+		_ = in.withLogReader(ctx, topic, s.result.partition, func(reader *rpc.LogReader) error { return s.readCompacted(ctx, reader) })
+	})
+	eachLog(searches, func(s *leaderSearch) {
+		if len(s.wanted) == 0 {
+			return
+		}
+		neverBegan := ctx.Err() != nil
+		err := in.withLogReader(ctx, topic, s.result.partition, func(reader *rpc.LogReader) error { return s.readBackwards(ctx, reader) })
+		if isSlowRead(err) && (s.records > 0 || neverBegan) {
+			err = fmt.Errorf("%w: %w", errSearchUnfinished, err)
+		}
+		s.result.searchErrs = map[string]error{}
+		for name, group := range s.wanted {
+			s.result.searchErrs[name] = err
+			group.Leader = lastingLeader(group, s.compacted[name].record)
+		}
+	})
+}
+
+// oldGroups returns the stable classic groups whose leader is unknown because the budget ended the search.
+func oldGroups(result *readRecords) map[string]*Group {
+	if !errors.Is(result.err, rpc.ErrBudget) && !errors.Is(result.err, errLogWait) {
+		return nil
+	}
+	old := map[string]*Group{}
 	for name, group := range result.groups {
 		_, found := result.found.records[name]
 		hasLeader := isClassic(group) && wire.OrEmpty(group.State) == stateStable && len(group.Members) > 0
 		if hasLeader && !found && group.Leader == nil {
-			search.wanted[name] = group
+			old[name] = group
 		}
 	}
-	if len(search.wanted) == 0 {
-		return
-	}
-	err := in.withLogReader(ctx, topic, result.partition, func(reader *rpc.LogReader) error { return search.run(ctx, reader) })
-	if isSlowRead(err) && search.records > 0 {
-		err = fmt.Errorf("%w: %w", errSearchUnfinished, err)
-	}
-	result.searchErrs = map[string]error{}
-	for name, group := range search.wanted {
-		result.searchErrs[name] = err
-		group.Leader = lastingLeader(group, search.compacted[name].record)
-	}
+	return old
 }
 
 // leaderSearch finds the records of groups that have not rebalanced for a long time, in one partition.
@@ -58,25 +78,20 @@ func (in *Inspector) searchOldLeaders(ctx context.Context, topic *rpc.OffsetsTop
 type leaderSearch struct {
 	wanted map[string]*Group // groups whose latest record is not found yet
 	joined map[string]joinedWith
-	found  *foundRecords
+	result *readRecords
 	// compacted has records from the start of the log, which may be outdated.
 	compacted map[string]foundRecord
 	records   int64
 	progress  *searchProgress
 }
 
-// run searches until no group is wanted, or returns why it stopped.
-func (s *leaderSearch) run(ctx context.Context, reader *rpc.LogReader) error {
+// readBackwards searches until no group is wanted, or returns why it stopped.
+func (s *leaderSearch) readBackwards(ctx context.Context, reader *rpc.LogReader) error {
 	start, end, err := reader.Bounds(ctx)
 	if err != nil {
 		return err
 	}
-	end = min(end, s.found.from)
-	s.readCompacted(ctx, reader, start, end)
-	if len(s.wanted) == 0 {
-		return nil
-	}
-
+	end = min(end, s.result.found.from)
 	reader.Budget = rpc.LogBudget{Records: math.MaxInt64, Bytes: math.MaxInt64}
 	inWindow := map[string]foundRecord{}
 	visit := func(r *kgo.Record) {
@@ -84,7 +99,7 @@ func (s *leaderSearch) run(ctx context.Context, reader *rpc.LogReader) error {
 			inWindow[name] = decodeRecord(r, offsetslog.DecodeHead)
 		}
 	}
-	s.found.from, err = reader.Backwards(ctx, end, start, visit, func() bool {
+	s.result.found.from, err = reader.Backwards(ctx, end, start, visit, func() bool {
 		for name, record := range inWindow {
 			s.accept(name, record)
 		}
@@ -99,13 +114,17 @@ func (s *leaderSearch) run(ctx context.Context, reader *rpc.LogReader) error {
 
 // readCompacted reads the start of the log, where compaction leaves the record of an old rebalance. It
 // accepts the records that the members confirm as current, which saves reading the commits since.
-func (s *leaderSearch) readCompacted(ctx context.Context, reader *rpc.LogReader, start, end int64) {
+func (s *leaderSearch) readCompacted(ctx context.Context, reader *rpc.LogReader) error {
 	ctx, stop := rpc.Share(ctx, 0.5)
 	defer stop()
+	start, end, err := reader.Bounds(ctx)
+	if err != nil {
+		return err
+	}
+	end = min(end, s.result.found.from)
 	s.compacted = map[string]foundRecord{}
 	reader.Budget.Bytes = compactedBytes
-	// The backward search covers these offsets too, and reports any lasting error.
-	_ = reader.Scan(ctx, start, end, func(r *kgo.Record) {
+	return reader.Scan(ctx, start, end, func(r *kgo.Record) {
 		name, ok := s.visit(r)
 		if !ok {
 			return
@@ -136,7 +155,7 @@ func (s *leaderSearch) visit(r *kgo.Record) (group string, ok bool) {
 }
 
 func (s *leaderSearch) accept(group string, record foundRecord) {
-	s.found.records[group] = record
+	s.result.found.records[group] = record
 	delete(s.wanted, group)
 }
 

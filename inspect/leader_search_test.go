@@ -99,6 +99,50 @@ func TestLeaderOfAnOldGroup(t *testing.T) {
 	}
 }
 
+func TestLeaderSearchReadsTheStartOfEveryLogFirst(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newFake(t, kfake.NumBrokers(5), kfake.SeedTopics(50, offsetsTopic))
+		names := []string{"d", "e", "f", "g", "h"} // in partitions 0 to 4
+		for i, name := range names {
+			// Separate brokers, because a fetch that times out closes its connection.
+			if err := fake.MoveTopicPartition(offsetsTopic, int32(i), int32(i)); err != nil {
+				t.Fatal(err)
+			}
+			log := []kgo.Record{kafkatest.GroupRecord(name, "a", 5)}
+			for i := range 600 {
+				log = append(log, commitRecord(name, i))
+			}
+			writeLog(t, fake, name, log...)
+		}
+		fake.ControlKey(int16(kmsg.DescribeGroups), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			fake.KeepControl()
+			resp := req.ResponseKind().(*kmsg.DescribeGroupsResponse)
+			for _, name := range req.(*kmsg.DescribeGroupsRequest).Groups {
+				group := describedGroup("Stable", "consumer", joinedMember("a", -1, ""))
+				group.Group = name
+				resp.Groups = append(resp.Groups, group)
+			}
+			return resp, nil, true
+		})
+		// Only fetches from the start of a log get a response.
+		fake.ControlKey(int16(kmsg.Fetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			fake.KeepControl()
+			return nil, nil, req.(*kmsg.FetchRequest).Topics[0].Partitions[0].FetchOffset > 0
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), 12*time.Second)
+		defer cancel()
+		answer, err := inspect.New(newClient(t, fake)).Groups(ctx, names...)
+		if err != nil || len(answer.Data) != len(names) {
+			t.Fatalf("got %v and %+v, want %d groups", err, answer, len(names))
+		}
+		for _, group := range answer.Data {
+			if value(group.Leader) != "a" {
+				t.Errorf("got no leader for %s, want a; warnings: %v", group.Group, answer.Warnings)
+			}
+		}
+	})
+}
+
 func TestLeaderIsAnnouncedWithoutAccessToTheLog(t *testing.T) {
 	for toFollower, want := range map[string]string{"a": "a", "": "a", "b": ""} {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {

@@ -86,8 +86,7 @@ func (in *Inspector) addLeaders(ctx context.Context, described *descriptions, to
 	// Long searches come last, so that they do not use up the time of groups with recent records.
 	_, hasDeadline := ctx.Deadline()
 	if hasDeadline && !in.fixedLogBudget {
-		progress := &searchProgress{report: in.logProgress}
-		eachLog(results, func(result *readRecords) { in.searchOldLeaders(reading, topic, result, described.joined, progress) })
+		in.searchOldLeaders(reading, topic, results, described.joined)
 	}
 
 	ids := map[[16]byte]bool{}
@@ -113,7 +112,7 @@ func (in *Inspector) addLeaders(ctx context.Context, described *descriptions, to
 }
 
 // eachLog calls read for every partition, logReaders at a time.
-func eachLog(results []readRecords, read func(*readRecords)) {
+func eachLog[T any](results []T, read func(*T)) {
 	slots := make(chan struct{}, logReaders)
 	var readers sync.WaitGroup
 	for i := range results {

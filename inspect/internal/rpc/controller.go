@@ -18,6 +18,7 @@ const controllerSamples = 24
 // Reasons why the controller ID in Metadata is not the controller.
 var (
 	ErrRandomController  = errors.New("they run KRaft or are migrating to it, so Metadata may name a random broker")
+	ErrNoController      = errors.New("their Metadata responses name no controller at present, as during an election; try again")
 	ErrUnclearController = errors.New("their Metadata responses do not agree on a controller")
 )
 
@@ -27,6 +28,9 @@ var (
 func (cluster *Cluster) MetadataController(ctx context.Context, metadata *kmsg.MetadataResponse) (int32, error) {
 	ctx, cancel := Step(ctx, 1)
 	defer cancel()
+	if metadata.ControllerID < 0 {
+		return 0, ErrNoController
+	}
 	listed := NodesOf(metadata.Brokers)
 	if !slices.Contains(listed, metadata.ControllerID) {
 		return 0, ErrUnclearController
