@@ -127,7 +127,7 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 	var clocks clocks
 	var checks []explain.Check
 	var checking sync.WaitGroup
-	checker := brokerChecker{in: in, recorder: recorder, offsets: topic, samples: samples}
+	checker := &brokerChecker{in: in, recorder: recorder, offsets: topic, samples: samples}
 	checking.Go(func() { checks = checker.run(ctx, !how.NoLag) })
 	if !how.NoLag && recorder.Last != nil && ctx.Err() == nil {
 		lagging, lagUnknown = in.lagOf(ctx, group) // before the log, which then has every commit up to the lag
@@ -173,7 +173,6 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 		seen = append(seen, explain.Span{From: loggedFrom, To: period.To})
 	}
 	observed = slices.Concat(recorder.Seen, observed)
-	var unclear []string
 	if lagging != nil {
 		commits.from = cmp.Or(commits.from, began)
 		for _, o := range recorder.Seen {
@@ -182,13 +181,15 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 			}
 		}
 		stallAfter := cmp.Or(max(how.Limits.StallAfter, 0), watch.DefaultStallAfter)
-		var backlogs []explain.Observation
-		backlogs, unclear = in.backlogs(ctx, lagging, observed, backlogTimer{
+		backlogs, unclear := in.backlogs(ctx, lagging, observed, backlogTimer{
 			now: period.To, commits: commits, samples: samples, clocks: clocks, stallAfter: stallAfter,
 		})
-		observed = slices.Concat(observed, backlogs, samples.totals(lagging), loadsOf(lagging, period.To))
 		lagUnknown = cmp.Or(lagUnknown, postdatedRetries(lagging))
 		checks = slices.Concat(checks, checkOwners(lagging, recorder.Last), checkShareProgress(lagging, samples, stallAfter))
+		if len(unclear) > 0 {
+			checks = append(checks, inconclusiveCheck(explain.CheckProgress, unclearProgress(unclear)))
+		}
+		observed = slices.Concat(observed, backlogs, samples.totals(lagging, unconsumable(checks)), loadsOf(lagging, period.To))
 	}
 	if lagUnknown != "" {
 		checks = append(checks, inconclusiveCheck(explain.CheckProgress, lagUnknown))
@@ -218,9 +219,7 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 	} else {
 		answer.Data = explain.Diagnose(group, observed, how.Limits)
 	}
-	if len(unclear) > 0 {
-		answer.Data.Unknown = append(answer.Data.Unknown, unclearProgress(unclear))
-	}
+	answer.Data.Unknown = append(answer.Data.Unknown, checker.skipped...)
 	return answer, nil
 }
 

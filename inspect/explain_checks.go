@@ -44,6 +44,19 @@ func failedPartitions(kind explain.CheckKind, confidence explain.Sureness, text 
 	return check
 }
 
+// unconsumable returns the partitions whose lag a failed check explains.
+func unconsumable(checks []explain.Check) map[rpc.PartitionID]bool {
+	partitions := map[rpc.PartitionID]bool{}
+	for _, check := range checks {
+		for _, failed := range check.Partitions {
+			for _, n := range failed.Partitions {
+				partitions[rpc.PartitionID{Topic: failed.Topic, Partition: n}] = true
+			}
+		}
+	}
+	return partitions
+}
+
 func namePartitions(partitions []rpc.PartitionID) string {
 	names := make([]string, len(partitions))
 	for i, p := range partitions {
@@ -58,11 +71,14 @@ type brokerChecker struct {
 	recorder *poll.Recorder
 	offsets  *rpc.OffsetsTopic
 	samples  lagSamples
+
+	// skipped lists the checks that need optional permissions, and so do not lower the confidence. run sets it.
+	skipped []string
 }
 
 // run checks the coordinator, and optionally the group's topics. The checks run concurrently,
 // because a hung broker uses up the time of each.
-func (c brokerChecker) run(ctx context.Context, withTopics bool) []explain.Check {
+func (c *brokerChecker) run(ctx context.Context, withTopics bool) []explain.Check {
 	ctx, cancel := rpc.Step(ctx, 0.9)
 	defer cancel()
 	var topics []explain.Check
@@ -76,17 +92,23 @@ func (c brokerChecker) run(ctx context.Context, withTopics bool) []explain.Check
 }
 
 // inspector returns a copy of the Inspector with or without [CheckLiveness].
-func (c brokerChecker) inspector(checkLiveness bool) *Inspector {
+func (c *brokerChecker) inspector(checkLiveness bool) *Inspector {
 	in := *c.in
 	in.checkLiveness = checkLiveness
 	return &in
 }
 
-func (c brokerChecker) coordinator(ctx context.Context) explain.Check {
+func (c *brokerChecker) coordinator(ctx context.Context) explain.Check {
 	const kind = explain.CheckCoordinator
 	pollFailure := c.recorder.Problem
+	if c.recorder.Last == nil { // a service that describes the group only conceals the topic
+		required := c.in.cluster.RequiredBrokers(ctx, c.offsets)
+		if required > len(c.offsets.Brokers) {
+			return failedCheck(kind, explain.Certain, c.offsets.WhyNotCreated(required))
+		}
+	}
 	var found Answer[[]Coordinator]
-	if !c.offsets.MayBeAbsent() { // otherwise the lookup shows no more than the polls did
+	if !c.offsets.MayBeAbsent() { // otherwise the lookup cannot show the replicas
 		found, _ = c.inspector(pollFailure != nil).Coordinators(ctx, c.recorder.Group) // the error is also in Errors
 	}
 	for _, p := range found.Errors {
@@ -107,12 +129,15 @@ func (c brokerChecker) coordinator(ctx context.Context) explain.Check {
 	case len(found.Errors) > 0:
 		return inconclusiveCheck(kind, "whether the coordinator can write: "+found.Errors[0].Message)
 	}
-	return passedCheck(kind, "the coordinator responds; its in-sync replicas could not be verified")
+	if c.recorder.Last != nil {
+		c.skipped = append(c.skipped, "whether the coordinator has enough in-sync replicas: that requires DESCRIBE and DESCRIBE_CONFIGS on "+rpc.OffsetsTopicName)
+	}
+	return passedCheck(kind, "the coordinator responds")
 }
 
 // topics checks that the group's topics exist and have leaders. An empty or rebalancing group
 // reports no subscriptions, so the topics of its commits stand in for them.
-func (c brokerChecker) topics(ctx context.Context) []explain.Check {
+func (c *brokerChecker) topics(ctx context.Context) []explain.Check {
 	topics := consumedTopics(c.recorder.Last)
 	isSubscribed := len(topics) > 0
 	if !isSubscribed {
@@ -146,7 +171,7 @@ func (c brokerChecker) topics(ctx context.Context) []explain.Check {
 }
 
 // leaderFaults returns a check for each way in which the brokers fail to serve the partitions.
-func (c brokerChecker) leaderFaults(ctx context.Context, rows []Partition) []explain.Check {
+func (c *brokerChecker) leaderFaults(ctx context.Context, rows []Partition) []explain.Check {
 	const kind = explain.CheckLeaders
 	var offline, underMinISR []rpc.PartitionID
 	byLeader := map[int32][]rpc.PartitionID{}

@@ -75,6 +75,7 @@ func TestExplainChecksFromTheBottomUp(t *testing.T) {
 		texts []string
 	}{
 		{"healthy", func(cluster) {}, explain.Fine, []string{"certain", "enough in-sync replicas", "has a leader", "topic exists", "has an owner", "keeps up"}},
+		{"old records without a commit", func(cluster) {}, explain.Fine, []string{"possible"}},
 		{"no coordinator", func(c cluster) { degradeOffsetsTopic(c, -1) }, explain.BrokerFault, []string{"has no coordinator"}},
 		{"coordinator cannot write", func(c cluster) { degradeOffsetsTopic(c, coordinator(c)) }, explain.BrokerFault, []string{"min.insync.replicas"}},
 		{"coordinator hangs", func(c cluster) { c.Hang(coordinator(c)) }, explain.BrokerFault, []string{"listed as a coordinator"}},
@@ -93,6 +94,9 @@ func TestExplainChecksFromTheBottomUp(t *testing.T) {
 				}
 				fill(t, fake, "orders", 1, 3)
 				commit(t, fake, "workers", "orders", 0)
+				if test.name == "healthy" {
+					commit(t, fake, "workers", "orders", 0, 3)
+				}
 				joinGroup(t, fake, "workers", 1, kgo.DisableAutoCommit())
 				test.fault(fake)
 				defer fake.Recover()
@@ -126,6 +130,37 @@ func TestExplainBlamesNoBrokerForASlowLink(t *testing.T) {
 			answer, err := inspect.New(newClient(t, fake, kgo.Dialer(link.Dial))).Explain(ctx, "workers", inspect.Explaining{})
 			if err != nil || answer.Data.Verdicts[0].Cause == explain.BrokerFault {
 				t.Errorf("with a round trip of %s: got %v and %+v, want no broker fault", roundTrip, err, answer.Data)
+			}
+		})
+	}
+}
+
+func TestExplainFindsGrowingLagDespiteAnUnownedPartition(t *testing.T) {
+	t.Parallel()
+	// Only partition 0 has an owner.
+	for growing, want := range []explain.Cause{explain.FallingBehind, explain.UnownedPartitions} {
+		kafkatest.InVirtualTime(t, func(t *testing.T) {
+			fake := newFake(t, kfake.SeedTopics(2, "orders"), kfake.SeedTopics(50, offsetsTopic))
+			fill(t, fake, "orders", 1, 1)
+			commit(t, fake, "workers", "orders", 0, 0)
+			describeSubscriber(fake, []string{"orders"}, 0)
+			in := inspect.New(newClient(t, fake))
+			diagnosed := make(chan explain.Diagnosis, 1)
+			go func() {
+				answer, err := in.Explain(t.Context(), "workers", inspect.Explaining{For: 10 * time.Second})
+				if err != nil {
+					t.Error(err)
+				}
+				diagnosed <- answer.Data
+			}()
+			for i := range int64(11) {
+				fill(t, fake, "orders", 0, 1)
+				fill(t, fake, "orders", int32(growing), 10)
+				commit(t, fake, "workers", "orders", i+1)
+				time.Sleep(time.Second)
+			}
+			if got := (<-diagnosed).Verdicts; len(got) == 0 || got[0].Cause != want {
+				t.Errorf("with growing lag in partition %d: got %+v, want %s first", growing, got, want)
 			}
 		})
 	}

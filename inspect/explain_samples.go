@@ -131,9 +131,12 @@ func (s lagSamples) rate(p rpc.PartitionID) float64 {
 
 // totals returns an observation per sample, which sums the partitions that have a commit in all of
 // them. It omits retry partitions whose records are not due.
-func (s lagSamples) totals(group *Group) (all []explain.Observation) {
+func (s lagSamples) totals(group *Group, omitted map[rpc.PartitionID]bool) (all []explain.Observation) {
 	var counted []rpc.PartitionID
 	for _, row := range group.Lag.Partitions {
+		if omitted[row.id()] {
+			continue
+		}
 		if row.DueIn == nil && !slices.ContainsFunc(s, func(sample lagSample) bool {
 			o, ok := sample.offsets[row.id()]
 			return !ok || o.committed < 0

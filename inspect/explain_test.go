@@ -81,7 +81,7 @@ func TestExplainCreatesNoTopic(t *testing.T) {
 		if n := sent.Load(); n != 0 || len(answer.Errors) > 0 || answer.Data.Members == nil || *answer.Data.Members != 1 {
 			t.Errorf("got %d FindCoordinator requests and answer %+v, want none, one member and no errors", n, answer)
 		}
-		if v := answer.Data.Verdicts[0]; v.Cause != explain.Fine || !strings.Contains(fmt.Sprint(v.Evidence), "could not be verified") {
+		if v := answer.Data.Verdicts[0]; v.Cause != explain.Fine || !strings.Contains(fmt.Sprint(answer.Data.Unknown), "in-sync replicas") {
 			t.Errorf("got verdict %+v, want Fine, with the coordinator's replicas unverified", v)
 		}
 	})

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/cmd/root"
@@ -42,6 +44,34 @@ func TestExplainReadsTheLogAfterAnInterrupt(t *testing.T) {
 		if strings.Contains(stderr.String(), "cancel") || strings.Contains(stderr.String(), "interrupted") || !read.Load() {
 			t.Errorf("got exit code %d and log read = %v, want the log read and no cancellation error:\n%s%s", code, read.Load(), stdout.String(), stderr.String())
 		}
+	})
+}
+
+func TestExplainPrintsABrokerFaultWithoutCountingItAsAResult(t *testing.T) {
+	check := func(t *testing.T, fake cluster, code int, text string) {
+		t.Helper()
+		got := fake.run(t, "group", "explain", "workers")
+		if got.code != code || !strings.Contains(got.stdout, text) || strings.Contains(got.stdout, "EMPTY") {
+			t.Errorf("got %+v, want exit code %d and only a verdict with %q", got, code, text)
+		}
+	}
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := cluster{kafkatest.NewCluster(t, kfake.SeedTopics(50, "__consumer_offsets"))}
+		fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.FindCoordinator}, Err: kerr.CoordinatorNotAvailable, Count: -1})
+		check(t, fake, exit.Failure, "Restore the brokers")
+	})
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		const setting = "offsets.topic.replication.factor"
+		fake := cluster{kafkatest.NewCluster(t)}
+		fake.ControlKey(int16(kmsg.DescribeConfigs), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			fake.KeepControl()
+			resp := req.ResponseKind().(*kmsg.DescribeConfigsResponse)
+			resp.Resources = []kmsg.DescribeConfigsResponseResource{{Configs: []kmsg.DescribeConfigsResponseResourceConfig{
+				{Name: "offsets.topic.num.partitions", Value: new("50")}, {Name: setting, Value: new("4")},
+			}}}
+			return resp, nil, true
+		})
+		check(t, fake, exit.NotFound, setting)
 	})
 }
 

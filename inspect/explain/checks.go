@@ -116,6 +116,9 @@ func (h *history) isExplainedByCheck(backlog Observation) bool {
 func withChecks(h *history, ordinary *finding, all []*finding) []*finding {
 	coordinator := failedChecks(h, CheckCoordinator)
 	if len(coordinator) > 0 {
+		if coordinator[0].Sure != Certain {
+			coordinator[0].Says = "The group's coordinator is unavailable to this client. Members that cannot reach it can neither commit nor complete a rebalance."
+		}
 		all = replaceSymptoms(h, coordinator[0], ordinary, all)
 	}
 	before := slices.Concat(coordinator, failedChecks(h, CheckLeaders))
@@ -161,7 +164,9 @@ func (h *history) rebalancesOf(f *finding) []*rebalance {
 // isCoordinatorSymptom reports whether failing commits, heartbeats and rebalances can cause the finding.
 func (f *finding) isCoordinatorSymptom() bool {
 	switch f.Cause {
-	case Stalled, StuckRebalance, FallingBehind, SlowToRejoin, SlowPlan, SessionExpired, LeavesRepeatedly, Unexplained:
+	case Stalled:
+		return !f.isLocal
+	case Empty, StuckRebalance, FallingBehind, SlowToRejoin, SlowPlan, SessionExpired, LeavesRepeatedly, Unexplained:
 		return true
 	case UnreadableMetadata:
 		return f.Sure != Certain // inferred from rebalances that do not complete

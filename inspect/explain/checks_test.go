@@ -35,6 +35,12 @@ func checkCases() []progressCase {
 	}
 	failure := loggedEvent(590, MemberEvent{Member: "a-1", Kind: "handler-failed", Level: "WARN", Topic: "orders", Offset: 8, Records: 9, Attempt: 9, Error: "it broke"})
 	rejection := loggedEvent(590, MemberEvent{ClientID: "new", Kind: "lost", Error: "GROUP_ID_NOT_FOUND"})
+	otherFailure := loggedEvent(580, MemberEvent{Member: "b-1", Kind: "handler-failed", Level: "WARN", Topic: "orders", Partition: 1, Records: 1, Attempt: 9, Error: "disk full"})
+	unresponsive := checked(CheckCoordinator, CheckFailed)
+	unresponsive.Check.Sure = Likely
+	committedAt := func(seconds float64) Observation {
+		return Observation{At: at(seconds), Source: SourceLog, Commit: &Commit{Topic: "orders", Partition: 1, Offset: 5}}
+	}
 	brokerFault := []Cause{BrokerFault}
 	warnings := []Cause{LoggedWarnings}
 	healthy := []Cause{Fine}
@@ -42,6 +48,11 @@ func checkCases() []progressCase {
 		{"syncs fail", failingSyncs, []Cause{UnreadableMetadata}, Likely, "Stop or fix"},
 		{"syncs fail without a coordinator", slices.Concat(failingSyncs, []Observation{stuck, noCoordinator}), brokerFault, Certain, "Restore the brokers"},
 		{"commits fail without a coordinator", stable(stuck, noCoordinator), brokerFault, Certain, "the result of the coordinator check"},
+		{"a handler failure precedes the fault", stable(stuck, failure, noCoordinator), []Cause{BrokerFault, Stalled}, Certain, "Restore the brokers"},
+		{"a stall precedes the last commit", stable(stuck, committedAt(580), noCoordinator), []Cause{BrokerFault, Stalled}, Certain, "Restore the brokers"},
+		{"a stall begins with the last commit", stable(stuck, committedAt(65), noCoordinator), brokerFault, Certain, "Restore the brokers"},
+		{"the coordinator does not respond", stable(unresponsive), brokerFault, Likely, "to this client"},
+		{"another member has another failure", stable(stuck, failure, otherFailure), []Cause{Stalled, LoggedWarnings}, Likely, "it broke"},
 		{"no poll succeeds", []Observation{noCoordinator}, brokerFault, Certain, "neither commit"},
 		{"a crash loop precedes the fault", append(crashLoop, noCoordinator), []Cause{BrokerFault, LeavesRepeatedly}, Certain, "Restore the brokers"},
 		{"the stalled partition has no leader", stable(stuck, checked(CheckLeaders, CheckFailed, 0)), brokerFault, Certain, "topic leaders"},
@@ -80,7 +91,9 @@ func TestChecksPutABrokerFaultFirstInEveryHistory(t *testing.T) {
 			counted += account.Rebalances
 		}
 		causes := causesOf(d)
-		if causes[0] != BrokerFault || slices.Contains(causes, Fine) || slices.Contains(causes, Stalled) || counted != d.Rebalances {
+		mayPrecede := slices.ContainsFunc(observed, func(o Observation) bool { return o.Said != nil || o.Commit != nil })
+		keepsSymptom := slices.Contains(causes, Stalled) && !mayPrecede
+		if causes[0] != BrokerFault || slices.Contains(causes, Fine) || keepsSymptom || counted != d.Rebalances {
 			t.Errorf("got %v and %d counted rebalances, want a broker fault first, neither fine nor stalled, and %d", causes, counted, d.Rebalances)
 		}
 	}

@@ -12,6 +12,7 @@ type finding struct {
 	Verdict
 	late    []delay // for the timeline
 	keepsUp bool    // for Fine: the lag was sampled, and raises no doubt
+	isLocal bool    // for Stalled: failing commits cannot explain it
 }
 
 func newFinding(cause Cause, confidence Sureness, remedy string) *finding {

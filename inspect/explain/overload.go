@@ -29,7 +29,8 @@ type Load struct {
 	PartitionUtilization float64
 }
 
-// LagSample is a group's position at one time. All samples must cover the same partitions.
+// LagSample is a group's position at one time. All samples must cover the same partitions, and should
+// omit those in [Check.Partitions].
 type LagSample struct {
 	// Committed is the sum of the committed offsets, and Lag is the total lag in offsets.
 	Committed, Lag int64

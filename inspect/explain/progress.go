@@ -70,9 +70,28 @@ func detectStalls(h *history) []*finding {
 		found = append(found, blockedFinding(h, blocked))
 	}
 	if len(stalled) > 0 {
-		found = append(found, stalledFinding(h, stalled))
+		f := stalledFinding(h, stalled)
+		f.isLocal = f.Cause == Stalled && isAnyStallLocal(h, stalled)
+		found = append(found, f)
 	}
 	return found
+}
+
+// isAnyStallLocal reports whether a member has logged that it cannot handle a backlog, or a backlog was already
+// stalled when the coordinator last accepted a commit.
+func isAnyStallLocal(h *history, backlogs []Observation) bool {
+	var lastCommit time.Time
+	for _, commits := range h.commits {
+		if at := slices.MaxFunc(commits, byTime).At; at.After(lastCommit) {
+			lastCommit = at
+		}
+	}
+	return slices.ContainsFunc(backlogs, func(o Observation) bool {
+		stalledAt := o.At.Add(h.limits.StallAfter - o.Backlog.Waited)
+		report := reportOn(h, o.Backlog)
+		failsOnRecord := report != nil && report.Said.Records > 0
+		return failsOnRecord || lastCommit.After(stalledAt)
+	})
 }
 
 // stallFinding quotes the backlogs, and also returns the most telling one.
@@ -201,8 +220,7 @@ func withProgress(h *history, ordinary *finding, all []*finding) []*finding {
 		}
 	}
 	found := slices.Concat(detectStalls(h), failedChecks(h, CheckProgress), detectOverload(h))
-	isLagExplained := len(found) > 0 || slices.ContainsFunc(h.backlogs, h.isExplainedByCheck)
-	if !isLagExplained {
+	if len(found) == 0 {
 		found = detectGrowingLag(h)
 	}
 	found = slices.Concat(failedChecks(h, CheckTopics), found, detectStuckWarmUps(h))

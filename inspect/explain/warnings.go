@@ -37,6 +37,14 @@ func (w *latestWarnings) add(warning Observation) {
 	}
 }
 
+// covers reports whether w has a warning of the same kind, from the same member or with the same error.
+func (w *latestWarnings) covers(event *MemberEvent) bool {
+	return slices.ContainsFunc(*w, func(o Observation) bool {
+		isSameMember := o.Said.Member == event.Member && o.Said.ClientID == event.ClientID
+		return o.Said.Kind == event.Kind && (isSameMember || o.Said.Error == event.Error)
+	})
+}
+
 func byTime(a, b Observation) int { return a.At.Compare(b.At) }
 
 // unquotedWarnings returns a finding with the recent warnings that no fault among the findings
@@ -54,14 +62,18 @@ func unquotedWarnings(h *history, findings []*finding) []*finding {
 	members := map[string]watch.MemberRef{}
 	seenKinds := map[string]bool{}
 	var kinds []string
+	var quoted latestWarnings
 	for _, o := range slices.Backward(h.all) {
 		if !h.isCurrentWarning(o) || seenKinds[o.Said.Kind] {
 			continue
 		}
-		seenKinds[o.Said.Kind] = true
 		if quotedAt[o.At.UTC()] {
+			quoted.add(o)
+		}
+		if quoted.covers(o.Said) {
 			continue
 		}
+		seenKinds[o.Said.Kind] = true
 		member := refOf(*o.Said)
 		members[cmp.Or(member.ID, member.ClientID)] = member
 		kinds = append(kinds, fmt.Sprintf("%.100q", o.Said.Kind))

@@ -24,7 +24,9 @@ type Query[T any] struct {
 	Request func(context.Context, *kgo.Client) (inspect.Answer[T], error)
 	// HasData reports whether anything that was requested was found.
 	HasData func(T) bool
-	// Table prints the data for -o table and -o wide. It is called only if there is a result.
+	// ExplainsFailure reports whether data without a result says why there is none. It may be nil.
+	ExplainsFailure func(T) bool
+	// Table prints the data for -o table and -o wide. It is called only for a result or such an explanation.
 	Table func(*output.Table, T)
 }
 
@@ -59,11 +61,12 @@ func Report[T any](command *cobra.Command, s *Session, q Query[T], reply inspect
 		s.exitCode = exitCode(q.HasData(reply.Data), reply.Errors)
 	}
 
+	isExplained := !failed && q.ExplainsFailure != nil && q.ExplainsFailure(reply.Data)
 	err = nil
 	switch {
 	case s.format == output.FormatJSON:
 		err = output.WriteJSON(s.Stdout, output.Schema(command), reply, failed)
-	case s.HasResult():
+	case s.HasResult(), isExplained:
 		err = output.WriteTable(s.Stdout, s.format == output.FormatWide, func(t *output.Table) { q.Table(t, reply.Data) })
 	}
 	s.printProblems("warning", reply.Warnings)

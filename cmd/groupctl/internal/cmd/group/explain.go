@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 	"time"
 
@@ -108,7 +109,11 @@ DESCRIBE_CONFIGS on the topics and on __consumer_offsets.`,
 				return reply, err
 			},
 			HasData: func(d explain.Diagnosis) bool {
-				return d.State != "" || d.Rebalances > 0 || len(d.Verdicts) > 0 && isProblem(d.Verdicts[0].Cause)
+				hasProblem := slices.ContainsFunc(d.Verdicts, func(v explain.Verdict) bool { return isProblem(v.Cause) })
+				return d.State != "" || d.Rebalances > 0 || hasProblem
+			},
+			ExplainsFailure: func(d explain.Diagnosis) bool {
+				return len(d.Verdicts) > 0 && d.Verdicts[0].Cause == explain.BrokerFault
 			},
 			Table: diagnosisText,
 		})
@@ -140,7 +145,11 @@ func withGracePeriod(parent context.Context, within time.Duration) (ctx context.
 	return ctx, func() { stop(); cancel() }
 }
 
-// isProblem reports whether a cause is a fault. Member logs alone can reveal one.
+// isProblem reports whether a cause is a fault of the group. Member logs alone can reveal one.
 func isProblem(c explain.Cause) bool {
-	return c != explain.Fine && c != explain.Empty && c != explain.Unexplained && c != explain.LoggedWarnings
+	switch c {
+	case explain.Fine, explain.Empty, explain.Unexplained, explain.LoggedWarnings, explain.BrokerFault:
+		return false
+	}
+	return true
 }
