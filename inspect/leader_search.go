@@ -59,7 +59,12 @@ func (in *Inspector) searchOldLeaders(ctx context.Context, topic *rpc.OffsetsTop
 
 // oldGroups returns the stable classic groups whose leader is unknown because the budget ended the search.
 func oldGroups(result *readRecords) map[string]*Group {
-	if !errors.Is(result.err, rpc.ErrBudget) && !errors.Is(result.err, errLogWait) {
+	isOverBudget := errors.Is(result.err, rpc.ErrBudget) || errors.Is(result.err, errLogWait)
+	// The timeout of a concurrent read closes the shared connection, so a broker that has responded can look unreachable.
+	isInterrupted := kgo.IsRetryableBrokerErr(result.err) || errors.Is(result.err, context.DeadlineExceeded)
+	hasResponded := result.found.from < math.MaxInt64
+	continues := isOverBudget || (isInterrupted && hasResponded)
+	if !continues {
 		return nil
 	}
 	old := map[string]*Group{}

@@ -101,13 +101,9 @@ func TestLeaderOfAnOldGroup(t *testing.T) {
 
 func TestLeaderSearchReadsTheStartOfEveryLogFirst(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
-		fake := newFake(t, kfake.NumBrokers(5), kfake.SeedTopics(50, offsetsTopic))
+		fake := newFake(t, kfake.NumBrokers(1), kfake.SeedTopics(50, offsetsTopic))
 		names := []string{"d", "e", "f", "g", "h"} // in partitions 0 to 4
-		for i, name := range names {
-			// Separate brokers, because a fetch that times out closes its connection.
-			if err := fake.MoveTopicPartition(offsetsTopic, int32(i), int32(i)); err != nil {
-				t.Fatal(err)
-			}
+		for _, name := range names {
 			log := []kgo.Record{kafkatest.GroupRecord(name, "a", 5)}
 			for i := range 600 {
 				log = append(log, commitRecord(name, i))
