@@ -44,6 +44,9 @@ func (s *Session) Leave(timeout time.Duration, releaseInstance bool, revoke func
 	switch {
 	case id != "" && static && releaseInstance:
 		err = s.sendLeave(ctx, id)
+	case static && releaseInstance:
+		err = s.leaveWhileJoining(ctx, done)
+		id, _ = s.client.GroupMetadata()
 	case id != "" && static && s.Rejoining(): // its replacement continues the rebalance
 	case id == "" || static:
 		<-done

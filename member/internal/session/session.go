@@ -83,6 +83,8 @@ type Session struct {
 	dialErr          atomic.Pointer[error]     // of the last connection attempt; nil if it succeeded
 	groupErr         atomic.Pointer[error]     // the last error of kgo's group management
 
+	pendingJoin atomic.Pointer[kgox.GroupRequest] // the JoinGroup request that awaits its response, or nil
+
 	mu          sync.Mutex     // taken before the keeper's
 	joined      bool           // the member has an assignment, which may be empty
 	lost        error          // why it is out of the group; nil if it is in, or never was
