@@ -308,6 +308,9 @@ type Config struct {
 	// rejected commit; see [Blocker]. The default, 0, disables the timeout;
 	// [Health.Err] still reports blocked partitions.
 	//
+	// With a StallTimeout, a member that has only ever failed is unready without
+	// waiting for the timeout; see [HealthStarting].
+	//
 	// The OnStall action is taken only for a hung handler: a single call that
 	// neither returns nor calls [Progress] for StallTimeout. Time spent in
 	// Backoff, or waiting for an unresponsive coordinator, does not count.

@@ -144,7 +144,11 @@ func TestABlockedPartitionIsReported(t *testing.T) {
 					}
 				}
 				time.Sleep(time.Minute)
-				check(member.HealthWorking, max(0, test.lag-3))
+				early := member.HealthWorking
+				if test.want == member.BlockedByFailure { // the handler has not finished any record
+					early = member.HealthStarting
+				}
+				check(early, max(0, test.lag-3))
 				kafka.Produce("t", "2", "3", "4")
 				time.Sleep(2 * time.Minute)
 				check(member.HealthStalled, test.lag)
@@ -181,11 +185,16 @@ func TestAPausedPartitionIsReadyAndItsLagGrows(t *testing.T) {
 func TestAMemberThatWritesToRetryTopicsIsHealthy(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
-		kafka.Produce("t", strings.Split("abcdefghijklmnopqrst", "")...)
+		kafka.Produce("t", strings.Split("0abcdefghijklmnopqrst", "")...)
 		m := kafka.Start(member.Config{
 			Group: "g", Topics: []string{"t"}, RetryDelays: []time.Duration{time.Hour}, Attempts: 1, StallTimeout: 5 * time.Second,
 			Client: []kgo.Opt{kgo.ProducerLinger(time.Second)},
-		}, member.Each(func(context.Context, *kgo.Record) error { return errBad }))
+		}, member.Each(func(_ context.Context, r *kgo.Record) error {
+			if r.Offset == 0 { // a member that has only failed is not ready
+				return nil
+			}
+			return errBad
+		}))
 		kafka.Fake().ControlKey(int16(kmsg.Produce), func(kmsg.Request) (kmsg.Response, error, bool) {
 			kafka.Fake().SleepControl(func() { time.Sleep(time.Second) })
 			return nil, nil, false
@@ -270,13 +279,16 @@ func TestARetryThatCallsProgressIsBlockedOnlyIfItKeepsFailing(t *testing.T) {
 			t.Run(name+" "+orderName, func(t *testing.T) {
 				membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 					kafka.CreateTopic("t", 1)
-					kafka.Produce("t", "1")
+					kafka.Produce("t", "1", "2")
 					var calls atomic.Int32
 					m := kafka.Start(member.Config{
-						Group: "g", Topics: []string{"t"}, Order: order, StallTimeout: 2 * time.Minute,
+						Group: "g", Topics: []string{"t"}, Order: order, StallTimeout: 2 * time.Minute, MaxBatch: 1,
 						OnFailure: func(context.Context, member.Failure) member.Decision { return member.Retry },
 					}, func(ctx context.Context, _ []*kgo.Record) error {
-						if calls.Add(1) == 1 {
+						switch calls.Add(1) {
+						case 1: // a member that has only failed is not ready
+							return nil
+						case 2:
 							return errBad
 						}
 						for range test.retryTakes {

@@ -125,6 +125,9 @@ func (w *randomRun) run(p *runProcess) {
 			return errDeferred
 		}
 		w.outcomes.returned(records, err)
+		if err == nil && ctx.Err() == nil {
+			p.succeeded.Store(true)
+		}
 		return err
 	})
 	p.member, p.client, p.leading, p.close = m, m.Client(), m.Leading, m.Close
@@ -144,6 +147,12 @@ func (w *randomRun) run(p *runProcess) {
 			w.t.Errorf("Run of %s returned %v at its shutdown, want nil", p.host.Name, err)
 		}
 	}()
+}
+
+// hasOnlyFailed reports whether a process is unready because none of its handler calls has succeeded.
+func (p *runProcess) hasOnlyFailed(h member.Health) bool {
+	failed := errors.Is(h.Err, errFlaky) || errors.Is(h.Err, errPoison)
+	return h.State == member.HealthStarting && p.tuning.StallTimeout > 0 && failed && !p.succeeded.Load()
 }
 
 // handle is the handler of a process.

@@ -44,15 +44,16 @@ type processConfig struct {
 // A runProcess is a process of a randomized run.
 type runProcess struct {
 	processConfig
-	host     *Host
-	client   *kgo.Client // nil in an election
-	member   *Member     // with Run
-	controls *controls
-	leading  func() bool
-	owns     func(topic string, partition int32) bool
-	close    func(context.Context) error
-	stopping atomic.Bool
-	ran      atomic.Bool // a partition handler was called
+	host      *Host
+	client    *kgo.Client // nil in an election
+	member    *Member     // with Run
+	controls  *controls
+	leading   func() bool
+	owns      func(topic string, partition int32) bool
+	close     func(context.Context) error
+	stopping  atomic.Bool
+	ran       atomic.Bool // a partition handler was called
+	succeeded atomic.Bool // a handler call returned nil, with a live context
 
 	deferring member.Handler // nil unless it uses Defer or Sink
 

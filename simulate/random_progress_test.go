@@ -55,7 +55,9 @@ func (w *randomRun) watch(d time.Duration) {
 // checkHealthy requires every member of an idle group to be ready, with no error and no lag.
 func (w *randomRun) checkHealthy() {
 	for _, p := range w.processes {
-		if health := p.member.Health(); (!health.Ready() || health.Err != nil) && !w.isFailedStandby(p, health) {
+		health := p.member.Health()
+		neverWorked := w.isFailedStandby(p, health) || p.hasOnlyFailed(health)
+		if (!health.Ready() || health.Err != nil) && !neverWorked {
 			w.t.Errorf("the health of %s in the idle group is %q, want ready without an error", p.host.Name, health)
 		}
 		for _, status := range p.member.Partitions() {

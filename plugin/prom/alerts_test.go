@@ -150,6 +150,13 @@ func TestAlertsFireForStuckMembersOnly(t *testing.T) {
 		{"retries are not due", func(s *scene) {
 			s.failAndDecide(member.Retry)
 			s.cfg.StallTimeout, s.cfg.RetryDelays = time.Minute, []time.Duration{time.Hour}
+			fail := s.handle
+			s.handle = func(ctx context.Context, r *kgo.Record) error {
+				if r.Offset == 0 { // a member that has only failed is not ready
+					return nil
+				}
+				return fail(ctx, r)
+			}
 		}, nil},
 		{"every first attempt fails", func(s *scene) {
 			failed := int64(-1)

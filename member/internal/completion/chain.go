@@ -93,14 +93,11 @@ func (c *Chain[W]) Dispose(number int64) {
 	if e == nil || number != c.handledTo {
 		return
 	}
-	if c.holds.first == nil { // it is finished at once
-		c.Handle(number + 1)
-		return
-	}
 	if e.disposed == nil {
 		e.disposed = make([]bool, e.Len())
 	}
-	e.disposed[number-e.From] = number >= c.voidTo
+	finishesNow := c.holds.first == nil
+	e.disposed[number-e.From] = finishesNow || number >= c.voidTo
 	c.Handle(number + 1)
 }
 
@@ -242,6 +239,7 @@ func (c *Chain[W]) finish() {
 		from := max(c.finishedTo, e.From)
 		c.finishedTo = max(from, min(limit, e.To))
 		c.ledger.unfinished -= int(c.finishedTo - from)
+		c.ledger.succeeded = c.ledger.succeeded || !e.areDisposed(Range{From: from, To: c.finishedTo})
 		if c.finishedTo < e.To {
 			return
 		}

@@ -45,6 +45,16 @@ func (e *entry[W]) isDisposed(number int64) bool {
 	return e.disposed != nil && e.disposed[number-e.From]
 }
 
+// areDisposed reports whether all records of a range, which may be empty, were disposed of.
+func (e *entry[W]) areDisposed(r Range) bool {
+	for number := r.From; number < r.To; number++ {
+		if !e.isDisposed(number) {
+			return false
+		}
+	}
+	return true
+}
+
 // deliverable returns the records of a range, up to the first one that was disposed of.
 func (e *entry[W]) deliverable(r Range) []*kgo.Record {
 	from, to := int(r.From-e.From), int(r.To-e.From)
@@ -64,6 +74,7 @@ type Ledger[W Work] struct {
 	unfinished     int
 	handledTo      int64 // the number after the newest record that was handled
 	pending        int   // holds without a result
+	succeeded      bool
 
 	chains  map[uint64]*Chain[W] // the ordered ones, while they are claimed or have unfinished records
 	ready   []*Chain[W]          // ascending by readyAt
@@ -204,6 +215,9 @@ func (l *Ledger[W]) Ahead() int { return l.numbers.Len() - l.unfinished }
 
 // HandledTo returns the number after the newest record that was handled.
 func (l *Ledger[W]) HandledTo() int64 { return l.handledTo }
+
+// HasSucceeded reports whether a record has finished without being disposed of, since the last Reset.
+func (l *Ledger[W]) HasSucceeded() bool { return l.succeeded }
 
 // HasPendingWork reports whether a hold has no result yet.
 func (l *Ledger[W]) HasPendingWork() bool { return l.pending > 0 }

@@ -278,8 +278,9 @@ func (m *model) check() {
 		position, ready int64
 		unfinished      int
 		pending         bool
+		succeeded       bool
 	}
-	got := summary{m.position, notReady, m.ledger.Unfinished(), m.ledger.HasPendingWork()}
+	got := summary{m.position, notReady, m.ledger.Unfinished(), m.ledger.HasPendingWork(), m.ledger.HasSucceeded()}
 	if c := m.ledger.Ready(); c != nil {
 		got.ready, _ = c.Next()
 	}
@@ -288,6 +289,8 @@ func (m *model) check() {
 		if !m.isFinished(n) {
 			want.position = n
 			want.unfinished++
+		} else if !m.records[n].disposed {
+			want.succeeded = true
 		}
 		if m.isReady(n) {
 			want.ready = n

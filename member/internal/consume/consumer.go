@@ -42,6 +42,8 @@ type Consumer struct {
 	starts    startOffsets
 	limits    blocked.Limits
 
+	probation *probation // nil without StallTimeout
+
 	mu         sync.Mutex
 	partitions map[topicPartition]*partition
 	lingering  map[topicPartition]*worker // of released partitions, while their handler is still running
@@ -64,7 +66,11 @@ func New(cfg Config) *Consumer {
 	})
 	co.handlers = lifecycle.New(lifecycle.Config{
 		DrainTimeout: cfg.DrainTimeout, Backoff: cfg.Backoff, Session: cfg.Session, Budget: cfg.Budget, Events: cfg.Events, Panicked: cfg.Panicked,
+		EachMustStart: cfg.StallTimeout > 0,
 	})
+	if cfg.StallTimeout > 0 {
+		co.probation = new(probation)
+	}
 	co.starts = startOffsets{co, &co.cfg}
 	co.snapshots = callstate.NewSnapshotPool(cfg.BufferBytes / 4)
 	co.refusals = newRefusals(co.owns, co.countOwned, func(now bool) { co.cfg.RefusedChanged(now) })
@@ -88,6 +94,7 @@ func (co *Consumer) Assign(added map[string][]int32) {
 			p := newPartition(kgox.TP(topic, number), co.buffer.NewAccount())
 			p.markers, p.retries = co.cfg.KeepMarkers, retries
 			p.replays = topic == co.cfg.Retry.ReplayTopic
+			p.probation = co.probation
 			p.stopOnGap = co.cfg.StopOnOutOfRange
 			p.offsets.setTopicID(topicID)
 			if co.cfg.Monitors == nil { // they need copies anyway

@@ -40,6 +40,8 @@ type partition struct {
 	replays   bool // this is the replay topic
 	stopOnGap bool // Options.StopOnOutOfRange
 
+	probation *probation // the consumer's
+
 	wake chan struct{} // capacity 1: the worker has something to check
 	over chan struct{} // closed when the phase is no longer open
 

@@ -242,6 +242,9 @@ func (p *partition) positionLocked() kgo.EpochOffset {
 
 // advanceLocked moves the position past the records that the ledger has finished.
 func (p *partition) advanceLocked() {
+	if p.ledger.HasSucceeded() {
+		p.probation.pass()
+	}
 	heldUp := p.keys != nil && p.keys.isFullLocked()
 	end, position, moved := p.ledger.Advance()
 	if !moved {

@@ -78,8 +78,12 @@ func (p *partition) status(facts blocked.Facts, limits blocked.Limits) Status {
 	return s
 }
 
-// Starting reports whether open functions or Start make the member unready, and their error, if any.
+// Starting reports whether the member is unready because its handler, open function or Start has yet to succeed,
+// and their error, if any.
 func (co *Consumer) Starting() (unready bool, err error) {
+	if err := co.probation.err(); err != nil {
+		return true, err
+	}
 	co.mu.Lock()
 	defer co.mu.Unlock()
 	if co.run == nil || co.run.open == nil {

@@ -195,6 +195,7 @@ func (t *task) beginCall(records []*kgo.Record, kind callKind) *call {
 // fail counts a failed call, and then waits for the next attempt or decides what becomes of the records. Its
 // result is that of process.
 func (t *task) fail(result attemptResult) bool {
+	t.run.consumer.probation.fail(t.lane.of.id, result.err)
 	moved := t.lane.wasMoved()
 	if result.located && len(t.records) > 1 && !result.blameless && !moved {
 		return t.split(result)

@@ -50,6 +50,10 @@ type Config struct {
 	DrainTimeout time.Duration
 	Backoff      func(attempt int) time.Duration // does not panic
 
+	// EachMustStart makes the member unready while a partition that it has never started keeps failing, even if
+	// others have started.
+	EachMustStart bool
+
 	Session  Session
 	Budget   *shutdown.Budget
 	Events   *events.Emitter
@@ -64,13 +68,18 @@ type Manager struct {
 	run      *Run                              // the latest, which may be halted; nil before the first
 	prepared map[kgox.TopicPartition]*Instance // warm-ups, until a driver takes them
 	live     map[kgox.TopicPartition]*Instance // from before the open function until after Close
-	started  bool                              // a Start has succeeded
+	started  map[kgox.TopicPartition]bool      // those for which Start has ever succeeded
 	startErr error                             // of the last instance that ended with a failure or a stall
 }
 
 // New returns a manager without handlers.
 func New(cfg Config) *Manager {
-	return &Manager{cfg: cfg, prepared: make(map[kgox.TopicPartition]*Instance), live: make(map[kgox.TopicPartition]*Instance)}
+	return &Manager{
+		cfg:      cfg,
+		prepared: make(map[kgox.TopicPartition]*Instance),
+		live:     make(map[kgox.TopicPartition]*Instance),
+		started:  make(map[kgox.TopicPartition]bool),
+	}
 }
 
 // NewRun begins a run, and opens the partitions that were prepared before it. ctx is the parent of the
@@ -133,15 +142,25 @@ func (m *Manager) Starting(owned int) (unready bool, err error) {
 	defer m.mu.Unlock()
 	for _, tp := range slices.SortedFunc(maps.Keys(m.live), kgox.TopicPartition.Compare) {
 		s := m.live[tp].State()
-		warmUpKeepsFailing := m.prepared[tp] != nil && (s.failures > 1 || s.Stalled != nil)
-		if s.problem() != nil && (!m.started || warmUpKeepsFailing) {
+		if m.blocksReadinessLocked(tp, s) {
 			return true, fmt.Errorf("%s[%d] cannot start: %w", tp.Topic, tp.Partition, s.problem())
 		}
 	}
-	if m.started {
+	if len(m.started) > 0 {
 		return false, nil
 	}
 	return m.startErr != nil || owned+len(m.prepared) > 0, m.startErr
+}
+
+// blocksReadinessLocked reports whether a partition's handler has a problem that suggests a broken release.
+func (m *Manager) blocksReadinessLocked(tp kgox.TopicPartition, s State) bool {
+	if len(m.started) == 0 {
+		return s.problem() != nil
+	}
+	keepsFailing := s.failures > 1 || s.Stalled != nil
+	warmsUp := m.prepared[tp] != nil
+	mustStart := m.cfg.EachMustStart && !m.started[tp]
+	return keepsFailing && (warmsUp || mustStart)
 }
 
 // State returns the state of a partition's handler, or the zero value if it has none.
@@ -186,7 +205,7 @@ func (m *Manager) take(r *Run, tp kgox.TopicPartition) *Instance {
 	delete(m.prepared, tp)
 	if in == nil {
 		in = newInstance(tp, nil)
-		in.proven = m.started
+		in.proven = len(m.started) > 0
 		r.launch(in)
 	}
 	if in.cancel == nil {
@@ -232,5 +251,7 @@ func (m *Manager) markRunning(ctx context.Context, in *Instance) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	in.advance(Running)
-	m.started = m.started || ctx.Err() == nil
+	if ctx.Err() == nil {
+		m.started[in.id] = true
+	}
 }

@@ -168,6 +168,35 @@ func TestWarmUpThatKeepsFailingMakesTheMemberUnready(t *testing.T) {
 	})
 }
 
+// A sibling is a second owned partition, t[1].
+type sibling struct{ *fixture }
+
+func (sibling) ID() kgox.TopicPartition { return warm }
+
+func TestReadinessNeedsEachPartitionToHaveStartedOnce(t *testing.T) {
+	var repaired atomic.Bool
+	flaky := func(context.Context) error { return map[bool]error{false: errBroken}[repaired.Load()] }
+	withScripts(t, script{}, script{start: flaky}, func(t *testing.T, f *fixture) {
+		f.cfg.EachMustStart = true
+		second := sibling{&fixture{lease: f.lease}}
+		go f.run.NewDriver(second).Serve()
+		f.wantStarting(t, "after one failure", false, nil)
+		time.Sleep(time.Second)
+		f.wantStarting(t, "after two failures", true, errBroken)
+		repaired.Store(true)
+		time.Sleep(time.Second)
+		f.wantStarting(t, "after a success", false, nil)
+
+		repaired.Store(false)
+		second.suspend()
+		time.Sleep(5 * time.Second)
+		f.wantStarting(t, "while a later handler fails", false, nil)
+		if !f.Failing()[warm] {
+			t.Errorf("got the failing partitions %v, want t[1]", f.Failing())
+		}
+	})
+}
+
 func TestOpenWaitsUntilThePreviousHandlerHasClosed(t *testing.T) {
 	for name, c := range map[string]struct{ load, want time.Duration }{
 		"running":        {0, 3 * time.Second},
