@@ -110,7 +110,7 @@ func (m *Member) wireMembership(bypasses *commit.BypassWatch, unmeasured assign.
 		}
 		if cfg.AutoBalance {
 			m.observeOnly.Store(cfg.ObserveOnly)
-			m.scaler.Bounded = cfg.Concurrency > 0
+			m.scaler.Concurrency = cfg.Concurrency
 			owner.AutoBalance, owner.Scaler = autobalance.New(cfg.CommitInterval), &m.scaler
 			owner.ObserveOnly, owner.Unmeasured = m.observeOnly.Load, unmeasured
 			m.meter = meter.New(meter.Config{Concurrency: cfg.Concurrency, MaxBatch: cfg.MaxBatch, Keyed: cfg.Order == ByKey}, time.Now())

@@ -54,9 +54,9 @@ const (
 // and members that take over its partitions repeat it, so that the next leader finds it. The zero value
 // is ready for use, also concurrently.
 type Scaler struct {
-	// Bounded means that Config.Concurrency is set, so the group may shrink before a member has reached
+	// Concurrency is Config.Concurrency. If it is set, the group may shrink before a member has reached
 	// its capacity. Otherwise calls that wait for an undetected pool could pass for spare capacity.
-	Bounded bool
+	Concurrency int
 
 	mu    sync.Mutex
 	state memberbytes.Sizing
@@ -171,7 +171,7 @@ func (s *Scaler) update(now time.Time, w workload, owned assign.Assignment) {
 		}
 		byRate := membersFor(demand * t.usualCost / w.cost)
 		state.Needed = max(state.Needed, min(wanted, max(step, byRate)))
-	case settled && (w.limited || s.Bounded) && !t.lowSince.IsZero() && now.Sub(t.lowSince) >= holdTime:
+	case settled && (w.limited || s.Concurrency > 0) && !t.lowSince.IsZero() && now.Sub(t.lowSince) >= holdTime:
 		state.Needed, t.lowSince = t.lowWanted, time.Time{}
 	}
 	state.Needed = min(state.Needed, max(w.useful, 1))

@@ -76,7 +76,9 @@ func TestScaler(t *testing.T) {
 					s = new(Scaler)
 					s.Inherit(now, note)
 				}
-				s.Bounded = p.bounded
+				if p.bounded {
+					s.Concurrency = 1
+				}
 				owned := assign.Assignment{"m": {{Topic: "t", Partitions: []int32{int32(p.members)}}}}
 				for range p.seconds / 5 {
 					now = now.Add(5 * time.Second)

@@ -83,8 +83,13 @@ func (c *Committer) renew(ctx context.Context, parts []Partition, age time.Durat
 	if !c.cfg.Renew {
 		return
 	}
+	c.recommit(ctx, parts, func(o Offsets) bool { return time.Since(o.CommittedAt) >= age })
+}
+
+// recommit commits the committed offsets of the partitions that are due again, with new metadata.
+func (c *Committer) recommit(ctx context.Context, parts []Partition, due func(Offsets) bool) {
 	quiet := func(o Offsets) bool {
-		return o.committable() && o.Committed.Offset >= 0 && time.Since(o.CommittedAt) >= age
+		return o.committable() && o.Committed.Offset >= 0 && due(o)
 	}
 	parts = slices.DeleteFunc(slices.Clone(parts), func(p Partition) bool { return !quiet(p.Offsets()) })
 	if len(parts) == 0 {

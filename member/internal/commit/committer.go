@@ -27,6 +27,9 @@ import (
 // minCheckInterval is the minimum time between two checks for progress that handlers have reported.
 const minCheckInterval = 10 * time.Millisecond
 
+// noteInterval is the minimum time between two commits that only update notes.
+const noteInterval = 5 * time.Second
+
 var errNoResponse = errors.New("cannot commit offsets: the coordinator did not respond in time")
 
 // A Partition is one period of ownership of a partition. Its methods must not block.
@@ -55,6 +58,8 @@ type Offsets struct {
 	Released bool // another member may own the partition
 	Unknown  bool // a commit found no such topic, and no record has arrived since
 	Deleted  bool // a commit would apply to a new topic of the same name
+
+	NoteOutdated bool // Config.Note has to be stored even if the position does not change
 }
 
 func (o Offsets) committable() bool { return !o.Released && !o.Unknown && !o.Deleted }
@@ -134,6 +139,7 @@ func (c *Committer) Run(stop <-chan struct{}) {
 	ticker := time.NewTicker(max(c.cfg.Interval, minCheckInterval))
 	defer ticker.Stop()
 	failures, audited := 0, time.Now()
+	var noted time.Time
 	var deferred deferrals
 	for {
 		select {
@@ -155,6 +161,10 @@ func (c *Committer) Run(stop <-chan struct{}) {
 			}
 			c.renew(deadline, parts, renewInterval)
 			audited = time.Now()
+		}
+		if c.cfg.Note != nil && began.Sub(noted) >= noteInterval {
+			c.recommit(deadline, parts, func(o Offsets) bool { return o.NoteOutdated && o.Position == o.Committed })
+			noted = time.Now()
 		}
 		if !slices.ContainsFunc(parts, func(p Partition) bool { _, dirty := pending(p); return dirty }) {
 			failures = 0
