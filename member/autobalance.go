@@ -13,7 +13,8 @@ type Load struct {
 	// Demand is the number of handler calls that must run at once to keep up: 200 records per second
 	// at 25 ms each are a demand of 5. It is the sum of [PartitionStatus.Demand]. Waiting inside the
 	// handler, for example for a pooled connection, inflates Demand until the member detects that
-	// bottleneck.
+	// bottleneck. For a [Sink], writes take the place of handler calls, and Capacity is 1. A partition
+	// whose handler calls [Defer] itself has no measured demand.
 	Demand float64
 
 	// Capacity is the number of handler calls that the member can serve at once. It is
@@ -29,10 +30,11 @@ func (m *Member) Load() Load {
 	if m.meter == nil {
 		return Load{}
 	}
-	load := Load{Capacity: float64(m.meter.Capacity())}
+	var load Load
 	for _, p := range m.consumer.Status() {
 		load.Demand += p.Demand
 	}
+	load.Capacity = float64(m.meter.Capacity())
 	return load
 }
 

@@ -6,9 +6,12 @@ import "github.com/groupkit/groupkit/member/internal/autobalance"
 // autoscaler as the desired number of replicas.
 type Scale struct {
 	// Needed is the number of members that would be about 75% busy. It is at least 1, and at most the
-	// number of partitions. For the first 2 minutes it is the size of the group. It rises when that many
-	// members would be over 85% busy, or could not clear the backlog in 10 minutes. It falls once one
+	// number of partitions. It rises when that many members would be over 85% busy, could not clear the
+	// backlog in 10 minutes, or could not hold the partitions, which cannot be split. It falls once one
 	// member fewer would have been under 70% busy for 2 minutes, and no partition has moved in that time.
+	//
+	// If records cost more after a shrink and members saturate, as they do under a CPU limit, Needed
+	// returns to the previous size at once. It stays at least there until the rate has fallen by a fifth.
 	//
 	// If records arrive faster, Needed follows within about 15 s, so a large burst raises it for some
 	// minutes. If they become more expensive, it rises in steps of half the group, or of 2 members if that
@@ -16,14 +19,12 @@ type Scale struct {
 	// may be cold, a higher cost does not count for 6 minutes after partitions have moved, or for up to 15
 	// minutes if they keep moving.
 	//
-	// While capacity is unlimited, which means that [Config.Concurrency] is 0 and no member has detected
-	// a bottleneck in its handler, Needed does not change: nothing shows what a member can handle. If
-	// Concurrency is set but no member reaches it, Needed can only fall, as far as the concurrency that
-	// members have already sustained allows.
+	// If [Config.Concurrency] is set but no member reaches it, Needed can only fall, as far as the
+	// concurrency that members have already sustained allows.
 	Needed int
 
 	// Work is the number of average members that the load would keep fully busy. It includes the work to
-	// clear the backlog in 10 minutes, except on partitions that are stuck or failing. A partition counts
+	// clear the backlog in 10 minutes, except on partitions that are blocked, paused or failing. A partition counts
 	// for no more than one member can give it. Until a member reaches its capacity, Work is only a rough
 	// guess, which takes the highest sustained concurrency as the capacity.
 	Work float64
@@ -44,7 +45,8 @@ const (
 	// number of records that the group can handle changes by a quarter.
 	ScaleLimitDownstream = ScaleLimit(autobalance.LimitedDownstream)
 	// ScaleLimitPartitions means that a partition exceeds the capacity of one member, or that the
-	// group needs more members than it has partitions.
+	// group needs more members than its partitions with traffic can keep busy. A member serves
+	// [Config.Concurrency] partitions at once, unless it uses [ByKey] or has measured a lower limit.
 	ScaleLimitPartitions = ScaleLimit(autobalance.LimitedByPartitions)
 )
 
@@ -62,10 +64,15 @@ func (l ScaleLimit) String() string {
 // Scale returns how many members the group needs. It returns false on followers, without
 // [Config.AutoBalance], and until the leader has an estimate. It sends no requests.
 //
+// The first estimate takes at least 2 minutes of measurements. There is none while nothing shows what a
+// member can handle: [Config.Concurrency] is 0, the handler is no [Sink], and no member has detected a
+// bottleneck. Other work that a handler defers with [Defer] is not measured, so the estimate is then absent
+// unless the remaining work needs all members.
+//
 // The leader updates the estimate every 5 s, or less often above 10,000 partitions. The last estimate
 // stays while partitions are moving, and while the load is unknown ([EventLoadUnknown]). A new leader
 // has an estimate after its first update. It continues from its predecessor's Needed and
-// [ScaleLimitDownstream], which it finds in the metadata of the group's commits. It starts from the size of the group
+// [ScaleLimitDownstream], which it finds in the metadata of the group's commits. It measures again
 // if its predecessor committed nothing for 15 minutes, or had a clock that is that far behind.
 func (m *Member) Scale() (Scale, bool) {
 	if !m.Leading() {

@@ -85,6 +85,7 @@ func Sink(cfg SinkConfig, write func(ctx context.Context, records []*kgo.Record)
 		if len(records) == 0 { // a wrapper has filtered them
 			return nil
 		}
+		call.Sink.Store(s.Meter())
 		return s.Add(ctx, records, Defer(ctx))
 	}
 }

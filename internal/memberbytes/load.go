@@ -20,7 +20,8 @@ import (
 //	error    uint8   percent
 //
 // A [Sizing] may follow, as seven uint16: needed, members, cost (logarithmic), ceiling, throughput
-// (logarithmic), and ceilingLeft and age in seconds.
+// (logarithmic), and ceilingLeft and age in seconds. If it has a floor, two more follow: floor and floorRate
+// (logarithmic).
 //
 // Readers ignore other versions, unknown flags and further bytes.
 const LoadNote = commitNote + loadKey
@@ -29,6 +30,7 @@ const (
 	loadVersion = 1
 	loadSize    = 13
 	sizingSize  = 14
+	floorSize   = 4
 	maxLoadText = 64
 
 	limitMask     = 3
@@ -78,6 +80,9 @@ type Sizing struct {
 	Throughput  float64       // the offsets per second that the group could handle when the ceiling was set
 	CeilingLeft time.Duration // until the ceiling expires, counted from the leader's update
 
+	Floor     int     // the size from which a shrink saturated the members; 0 if there is none
+	FloorRate float64 // the offsets per second at that time
+
 	Age time.Duration // since the leader's update
 }
 
@@ -96,7 +101,7 @@ func (l Load) Note() string {
 	if l.Inherited {
 		flags |= flagInherited
 	}
-	data := append(make([]byte, 0, loadSize+sizingSize), loadVersion, flags)
+	data := append(make([]byte, 0, loadSize+sizingSize+floorSize), loadVersion, flags)
 	data = binary.BigEndian.AppendUint32(data, uint32(l.At.Unix()))
 	for _, number := range [...]float64{l.Rate, l.Cost, l.Slots} {
 		data = binary.BigEndian.AppendUint16(data, packNumber(number))
@@ -107,6 +112,10 @@ func (l Load) Note() string {
 		for _, n := range [...]uint16{whole(s.Needed), whole(s.Members), packNumber(s.Cost), whole(s.Ceiling), packNumber(s.Throughput),
 			whole(int(s.CeilingLeft.Seconds())), whole(int(s.Age.Seconds()))} {
 			data = binary.BigEndian.AppendUint16(data, n)
+		}
+		if s.Floor > 0 {
+			data = binary.BigEndian.AppendUint16(data, whole(s.Floor))
+			data = binary.BigEndian.AppendUint16(data, packNumber(s.FloorRate))
 		}
 	}
 	return LoadNote + base64.RawURLEncoding.EncodeToString(data)
@@ -143,10 +152,15 @@ func readSizing(data []byte) Sizing {
 	if field(0) == 0 || field(1) == 0 || field(2) == 0 {
 		return Sizing{}
 	}
-	return Sizing{
+	s := Sizing{
 		Needed: int(field(0)), Members: int(field(1)), Cost: unpackNumber(field(2)), Ceiling: int(field(3)), Throughput: unpackNumber(field(4)),
 		CeilingLeft: time.Duration(field(5)) * time.Second, Age: time.Duration(field(6)) * time.Second,
 	}
+	if len(data) >= sizingSize+floorSize {
+		s.Floor = int(field(7))
+		s.FloorRate = unpackNumber(field(8))
+	}
+	return s
 }
 
 // packNumber returns 1024 × (log₂ x + 32), which covers 2⁻³² to 2³² in steps of 0.07%. 0 stands for 0.

@@ -61,6 +61,12 @@ func TestASizingExtendsTheReleasedLoadNote(t *testing.T) {
 			t.Errorf("got %+v from %q, want %+v", got, text, want)
 		}
 	}
+	floored := sized
+	floored.Sizing.Floor = 5
+	floored.Sizing.FloorRate = 64
+	if got, _ := ReadLoad(floored.Note()); got != floored || floored.Note() != LoadNote+extended+"AAWYAA" {
+		t.Errorf("got %+v from %q, want %+v after the released bytes", got, floored.Note(), floored)
+	}
 	if load.Note() != LoadNote+released || sized.Note() != LoadNote+extended {
 		t.Errorf("got %q and %q, want %q and %q", load.Note(), sized.Note(), released, extended)
 	}

@@ -20,7 +20,8 @@
 //   - The rebalance uses the weights and the assignor of the dry run.
 //   - Rebalances that follow each other closely are ever further apart, up to 15 minutes,
 //     or 4 minutes while a member is overloaded and no rebalance was vetoed.
-//   - A partition that reports nothing keeps its last cost, or else has its topic's mean.
+//   - A partition that reports nothing keeps its last cost, or else has its topic's mean. One
+//     whose work is deferred and unmeasured has no cost.
 //   - No note can make a weight or capacity invalid.
 //
 // The package does no I/O, reads no clock and starts no goroutine. A Policy is safe for

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/member/internal/meter"
 )
 
 // Lag is the truth against which the measurements are checked. It counts only if records wait for a slot of
@@ -21,17 +22,29 @@ type growth struct {
 
 // waits reports whether the lag of a partition is due to a lack of capacity.
 func (p *Policy) waits(part *partition) bool {
-	return part.context.Saturated && !part.failing && p.observed-part.movedAt <= p.patience
+	return part.context.Saturated && !part.failing && !p.isStuck(part)
+}
+
+// isStuck reports whether a partition has lag, and is blocked or paused. If its owner does not say, as
+// members of earlier releases do not, only the time since its last commit can tell.
+func (p *Policy) isStuck(part *partition) bool {
+	if part.context.State == meter.Unreported {
+		return p.observed-part.movedAt > p.patience
+	}
+	return part.context.State == meter.Held && part.lag() > 0
 }
 
 // backlog returns the lag beyond that of a partition that keeps up.
 func (p *Policy) backlog(part *partition) float64 {
+	if part.context.Source == meter.SinkWrites && !part.context.Saturated {
+		return 0 // the records wait for their batch to fill
+	}
 	return max(part.lag()-part.rate.Value()*p.usualLag, 0)
 }
 
 func (p *Policy) followLag(part *partition) {
 	g, now, lag := &part.growth, p.observed, part.lag()
-	due := now >= g.at+p.patience
+	due := now >= g.at+p.patience && part.movedAt > g.at // lag always grows between two commits
 	if !p.waits(part) || part.cold || due && lag <= g.lag {
 		*g = growth{at: now, lag: lag, since: now, from: lag}
 	} else if due {

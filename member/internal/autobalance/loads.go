@@ -165,7 +165,7 @@ func typicalCold(topics [][]partition) meter.Cold {
 }
 
 // costs returns the seconds for which one offset of each partition occupies a typical member. Partitions
-// without a report have the mean of their topic, or else neutral, the mean of all.
+// without a report have the mean of their topic, or else neutral, the mean of all. Deferred work has no cost.
 func (s *speeds) costs(topics [][]partition) (costs [][]float64, neutral float64) {
 	costs, means := make([][]float64, len(topics)), make([]float64, len(topics))
 	all := 0.0
@@ -182,7 +182,9 @@ func (s *speeds) costs(topics [][]partition) (costs [][]float64, neutral float64
 	}
 	for i := range costs {
 		for n := range costs[i] {
-			costs[i][n] = cmp.Or(costs[i][n], means[i], neutral)
+			if topics[i][n].context.Source != meter.Unmeasured {
+				costs[i][n] = cmp.Or(costs[i][n], means[i], neutral)
+			}
 		}
 	}
 	return costs, neutral
@@ -220,10 +222,9 @@ func (p *Policy) sum(m *memberLoad, id string, owned []assign.TopicPartitions, d
 			m.latest, m.backlog = m.latest+part.latest*cost, m.backlog+part.lag()*cost
 			m.waiting += d.backlog / m.capacity
 
-			stuck := p.observed-part.movedAt > p.patience
 			switch {
 			case part.delayed: // a retry topic collects the records that fail on any member
-			case stuck || part.failing:
+			case p.isStuck(part) || part.failing:
 				active, troubled = active+1, troubled+1
 			case part.rate.Value()*p.patience >= 1:
 				active++

@@ -155,7 +155,7 @@ type partition struct {
 	due           float64
 	next, handled int
 	calls         int
-	ready         bool
+	ready, held   bool
 	owner, last   *worker
 	since         float64
 	meter         *meter.Partition
@@ -364,12 +364,22 @@ func (w *world) call(m *worker, p *partition) {
 }
 
 func (w *world) commit(p *partition) {
-	if p.owner == nil || int64(p.handled) == max(p.stored.Committed, 0) {
+	if p.owner == nil {
 		return
 	}
+	state := meter.Running
+	const stallTime = 60 // after which a member reports a call as stalled
+	if h := w.hang; p.owner.number == h.member && w.now > h.from+stallTime && w.now < h.to {
+		state = meter.Held
+	}
+	held := state == meter.Held
+	if int64(p.handled) == max(p.stored.Committed, 0) && held == p.held {
+		return
+	}
+	p.held = held
 	p.stored.Committed, p.stored.Metadata = int64(p.handled), p.owner.id+memberbytes.FenceNote+"1"
 	if w.silent == nil || !w.silent(p.owner.number) {
-		p.stored.Metadata += p.meter.Notes(w.time(), memberbytes.Sizing{})
+		p.stored.Metadata += p.meter.Notes(w.time(), state, memberbytes.Sizing{})
 	}
 }
 

@@ -167,6 +167,10 @@ func (p *partition) addNote(at time.Time, now, elapsed float64, s Sample) {
 	} else if !p.rate.Known() && note.Rate > 0 {
 		p.rate.Seed(note.Rate, seedExposure)
 	}
+	if p.context.Source == meter.Unmeasured {
+		p.report = report{}
+		p.link = nil
+	}
 	if note.Cost == 0 || note.Inherited && p.report.cost > 0 {
 		return
 	}

@@ -43,7 +43,7 @@ const (
 
 // A Policy holds what a leader has learned about its group.
 type Policy struct {
-	patience float64 // how long a partition with lag may go without a commit
+	patience float64 // how long a partition with lag may go without a commit, if its owner reports no state
 	usualLag float64 // of a partition that keeps up
 
 	mu       sync.Mutex

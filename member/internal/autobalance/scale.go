@@ -17,6 +17,11 @@ import (
 //	settled ─ partitions move ─► settling: no cost above the earlier one counts, and the group does not shrink
 //	settling ─ the cost is back, or warmTime is over ─► settled; if growth added little throughput, with a ceiling
 //	ceiling ─ ceilingTime is over, or the throughput has changed ─► no ceiling
+//
+// A shrink is an experiment too, because a member under a CPU limit looks faster than it is:
+//
+//	settling after a shrink ─ a higher cost saturates the members ─► the previous size, as a floor
+//	floor ─ the rate has fallen ─► no floor
 
 const (
 	// The size changes when the utilization leaves the band, and then aims for the target.
@@ -67,7 +72,7 @@ type Scaler struct {
 // A scaleTerm is the part of a Scaler's state that ends with the leader's term.
 type scaleTerm struct {
 	scale     Scale     // zero without an estimate
-	guessedAt time.Time // when the state began without a predecessor's; the first costs are too rough to grow by
+	startedAt time.Time // when the state began without a predecessor's; the first costs are too rough to use
 	owned     assign.Assignment
 	movedAt   time.Time
 	settling  time.Time // since when; zero if the group is settled
@@ -95,10 +100,6 @@ func (s *Scaler) Resign() {
 func (s *Scaler) Sizing(now time.Time) memberbytes.Sizing {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.sizingLocked(now)
-}
-
-func (s *Scaler) sizingLocked(now time.Time) memberbytes.Sizing {
 	state := s.state
 	if state.Age = now.Sub(s.at); state.Needed == 0 || state.Age > relayTime {
 		return memberbytes.Sizing{}
@@ -121,69 +122,171 @@ func (s *Scaler) Inherit(now time.Time, metadata string) {
 
 // Update estimates the size of g, whose members own their current assignment, from the last reading of p.
 func (s *Scaler) Update(now time.Time, p *Policy, g assign.Group) {
-	if w := p.workload(g); w.members > 0 && w.cost > 0 {
-		s.update(now, w, g.Ownership())
-	}
+	s.update(now, p.workload(g, s.Concurrency), g.Ownership())
 }
 
 func (s *Scaler) update(now time.Time, w workload, owned assign.Assignment) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	state, t := &s.state, &s.term
-	if *state = s.sizingLocked(now); state.Needed == 0 {
-		*state, t.guessedAt = memberbytes.Sizing{Needed: w.members, Members: w.members, Cost: w.cost}, now
+	if w.members == 0 {
+		return
 	}
-	if state.CeilingLeft = min(state.CeilingLeft, ceilingTime) - state.Age; state.CeilingLeft <= 0 {
-		state.Ceiling, state.CeilingLeft = 0, 0
+	if w.cost == 0 {
+		*t = scaleTerm{}
+		return
 	}
-	if now.Sub(t.guessedAt) < holdTime && w.members > state.Needed { // the first members are still starting
-		state.Needed, state.Members = w.members, w.members
-	}
-	s.at = now
-	if t.owned == nil || !t.owned.Equal(owned) {
-		t.owned, t.movedAt, t.settling = owned, now, cmp.Or(t.settling, now)
-	}
+	s.advance(now, w, owned)
+	s.checkShrink(w)
 	settled := s.settle(now, w)
-
-	believed := min(state.Cost/w.cost, 1)
-	steady, work := believed*w.steady, believed*(w.steady+w.backlog)
-	if settled && steady <= highUtilization*float64(w.members) {
+	n := newNeed(w, min(state.Cost/w.cost, 1))
+	if settled && n.steady <= highUtilization*float64(w.members) {
 		t.usualCost = w.cost
 	}
-	wanted, size := membersFor(work), float64(state.Needed)
-	margin := 1 + certainty*w.err
-	tooFew := func(n int) bool { return steady > margin*highUtilization*float64(n) || work > margin*float64(n) }
-	short := tooFew(state.Needed)
-	if margin*work >= lowUtilization*(size-1) {
+
+	// Until there is an estimate, the size of the group is a candidate, which the load has to confirm.
+	size := cmp.Or(state.Needed, w.members)
+	short := n.exceeds(size)
+	s.followSurplus(now, w, n, size)
+	measurable := w.limited || w.bounded
+	switch {
+	case !measurable || now.Sub(t.startedAt) < holdTime:
+	case short && w.limited:
+		if grown := s.grow(w, n, size); grown > size || settled {
+			state.Needed = grown
+		}
+	case short || !settled || w.incomplete:
+	case t.lowSince.IsZero():
+		state.Needed = size
+	case now.Sub(t.lowSince) >= holdTime:
+		state.Needed = t.lowWanted
 		t.lowSince = time.Time{}
-	} else if t.lowSince = cmp.Or(t.lowSince, now); now.Sub(t.lowSince) <= holdTime/2 || wanted > t.lowWanted {
+	}
+	limit := s.applyLimits(w, n, short)
+
+	t.lastRate = w.latest / w.cost
+	t.scale = Scale{}
+	mayBeTooFew := w.incomplete && state.Needed < w.members
+	if state.Needed > 0 && measurable && !mayBeTooFew {
+		t.scale = Scale{Needed: state.Needed, Work: n.work, Limit: limit}
+	}
+}
+
+// advance brings the state up to now, and notes whether partitions have moved.
+func (s *Scaler) advance(now time.Time, w workload, owned assign.Assignment) {
+	state, t := &s.state, &s.term
+	age := now.Sub(s.at)
+	s.at = now
+	nothingInherited := t.owned == nil && state.Needed == 0
+	if nothingInherited || age > relayTime {
+		*state = memberbytes.Sizing{}
+		t.startedAt = now
+	}
+	if now.Sub(t.startedAt) < holdTime {
+		state.Cost = w.cost
+	}
+	if state.Needed == 0 {
+		state.Members = w.members
+	}
+	state.CeilingLeft = min(state.CeilingLeft, ceilingTime) - age
+	if state.CeilingLeft <= 0 {
+		state.Ceiling, state.CeilingLeft = 0, 0
+	}
+	if t.owned == nil || !t.owned.Equal(owned) {
+		t.owned = owned
+		t.movedAt = now
+		t.settling = cmp.Or(t.settling, now)
+	}
+}
+
+// checkShrink returns to the previous size if a shrink has saturated the members. Partitions with cold caches
+// do not cause that, because they report their earlier cost.
+func (s *Scaler) checkShrink(w workload) {
+	state := &s.state
+	shrunk := max(state.Needed, w.members) < state.Members
+	saturated := w.waiting && w.steady > highUtilization*float64(w.members)
+	if shrunk && saturated && w.cost > sameCost*state.Cost {
+		state.Needed = state.Members
+		state.Floor = state.Members
+		state.FloorRate = w.rate()
+		state.Ceiling, state.CeilingLeft = 0, 0
+	}
+}
+
+// followSurplus tracks for how long fewer members than size would have sufficed, and how many.
+func (s *Scaler) followSurplus(now time.Time, w workload, n need, size int) {
+	t := &s.term
+	wanted := n.wanted
+	if sameThroughput*w.rate() >= s.state.FloorRate {
+		wanted = max(wanted, s.state.Floor)
+	}
+	if wanted >= size || n.margin*n.work >= lowUtilization*float64(size-1) {
+		t.lowSince = time.Time{}
+		return
+	}
+	t.lowSince = cmp.Or(t.lowSince, now)
+	if now.Sub(t.lowSince) <= holdTime/2 || wanted > t.lowWanted {
 		t.lowWanted = wanted
 	}
-	limit, mayGrow := NotLimited, short && w.limited && now.Sub(t.guessedAt) >= holdTime
+}
+
+// grow returns the next size of a group for which size members are too few.
+func (s *Scaler) grow(w workload, n need, size int) int {
+	t := &s.term
+	most := s.state.Members + max(2, s.state.Members/2)
 	switch {
-	case mayGrow && !tooFew(w.members): // the autoscaler has not removed them yet
-		state.Needed = max(state.Needed, min(wanted, w.members))
-	case mayGrow:
-		step := state.Members + max(2, state.Members/2)
+	case !n.exceeds(w.members): // the autoscaler has not removed them yet
+		most = w.members
+	case w.proven:
 		demand := min(w.steady, w.latest, t.lastRate*w.cost) // a burst shows in only one reading
 		if w.cost <= sameCost*t.usualCost {                  // a saturated database builds a backlog too
 			demand += w.backlog
 		}
-		byRate := membersFor(demand * t.usualCost / w.cost)
-		state.Needed = max(state.Needed, min(wanted, max(step, byRate)))
-	case settled && (w.limited || s.Concurrency > 0) && !t.lowSince.IsZero() && now.Sub(t.lowSince) >= holdTime:
-		state.Needed, t.lowSince = t.lowWanted, time.Time{}
+		most = max(most, membersFor(demand*t.usualCost/w.cost))
 	}
-	state.Needed = min(state.Needed, max(w.useful, 1))
-	if w.oversized && w.cost <= sameCost*state.Cost || short && state.Needed >= w.useful {
-		limit = LimitedByPartitions
+	return max(size, min(n.wanted, most, w.useful))
+}
+
+// applyLimits caps the estimate, and returns why more members would not help.
+func (s *Scaler) applyLimits(w workload, n need, short bool) ScaleLimit {
+	state := &s.state
+	state.Needed = min(state.Needed, max(w.partitions, 1))
+	if state.Needed < state.Floor {
+		state.Floor, state.FloorRate = 0, 0
 	}
 	if state.Ceiling > 0 && state.Needed >= state.Ceiling {
-		if state.Needed = state.Ceiling; wanted > state.Ceiling {
-			limit = LimitedDownstream
+		state.Needed = state.Ceiling
+		if n.wanted > state.Ceiling {
+			return LimitedDownstream
 		}
 	}
-	t.scale, t.lastRate = Scale{Needed: state.Needed, Work: work, Limit: limit}, w.latest/w.cost
+	oversized := w.oversized && w.cost <= sameCost*state.Cost
+	exhausted := short && w.limited && state.Needed >= w.useful
+	if oversized || exhausted {
+		return LimitedByPartitions
+	}
+	return NotLimited
+}
+
+// A need is the part of a workload that is believed, in members.
+type need struct {
+	steady, work float64 // without and with the backlog
+	margin       float64 // the factor that the measurement error could explain
+	least        int     // below which whole partitions overload a member
+	wanted       int
+}
+
+func newNeed(w workload, believed float64) need {
+	n := need{steady: believed * w.steady, work: believed * (w.steady + w.backlog), margin: 1 + certainty*w.err}
+	n.least = w.membersToFit(n.margin / believed)
+	n.wanted = max(membersFor(n.work), w.membersToFit(highUtilization/believed))
+	return n
+}
+
+// exceeds reports whether that many members are too few.
+func (n need) exceeds(members int) bool {
+	capacity := n.margin * float64(members)
+	return n.steady > highUtilization*capacity || n.work > capacity || n.least > members
 }
 
 func membersFor(work float64) int {

@@ -39,8 +39,9 @@ type scaleScenario struct {
 	rate         func(at time.Duration, partition int) float64
 	handle       func(d *deployment, p *pod, r *kgo.Record) error // if nil, a record takes recordTime
 	each         func(d *deployment)                              // every second
-	unlimited    bool                                             // Concurrency has its default
-	batches      bool                                             // half of the time of a full batch is per call
+	config       func(*member.Config)
+	ticks        int  // produce requests per second; 1 if 0
+	batches      bool // half of the time of a full batch is per call
 
 	// The requirements for Member.Scale.
 	least, most, rebalances int
@@ -75,7 +76,7 @@ func scaleScenarios(seed uint64) []scaleScenario {
 	return []scaleScenario{
 		{name: "steady", members: 6, from: 10 * m, length: 60 * m, rate: skewed, least: 6, most: 6, p99: 5},
 		{name: "tripled", members: 3, from: 5 * m, length: 50 * m, least: 3, most: 10, rebalances: 12, p99: 90, rate: tripled},
-		{name: "pool", members: 3, from: 5 * m, length: 50 * m, least: 3, most: 10, rebalances: 12, p99: 90, rate: tripled, unlimited: true,
+		{name: "pool", members: 3, from: 5 * m, length: 50 * m, least: 3, most: 10, rebalances: 12, p99: 90, rate: tripled, config: concurrency(0),
 			handle: func(_ *deployment, p *pod, _ *kgo.Record) error {
 				p.pool <- struct{}{}
 				time.Sleep(recordTime)
@@ -130,6 +131,82 @@ func scaleScenarios(seed uint64) []scaleScenario {
 	}
 }
 
+func concurrency(n int) func(*member.Config) {
+	return func(cfg *member.Config) { cfg.Concurrency = n }
+}
+
+// These loads are steady, so the autoscaler should leave the group alone, or return to its size and stay.
+func TestScaleOnKubernetes(t *testing.T) {
+	skipIfQuick(t)
+	const m = time.Minute
+	first := func(partitions int, rate float64, until time.Duration) func(time.Duration, int) float64 {
+		return func(at time.Duration, n int) float64 {
+			if n >= partitions || at > until {
+				return 0
+			}
+			return rate
+		}
+	}
+	for _, s := range []scaleScenario{
+		{name: "surge", members: 4, length: 8 * m, rate: first(12, 0.05, m), config: concurrency(0), least: 4, p99: 5,
+			each: func(d *deployment) { d.rollOut(m) }},
+		{name: "whole-partitions", members: 8, length: 12 * m, rate: first(8, 2.75, time.Hour), from: 5 * m, least: 8, p99: 10},
+		{name: "cpu-limit", members: 5, length: 25 * m, rate: first(scalePartitions, 0.47, time.Hour), ticks: 10, config: concurrency(8), least: 3, p99: 40,
+			handle: func(_ *deployment, p *pod, _ *kgo.Record) error {
+				p.cpu.compute(recordTime / 2)
+				return nil
+			}},
+	} {
+		t.Run(s.name, func(t *testing.T) {
+			membertest.Test(t, func(t *testing.T, k *membertest.Kafka) {
+				d := &deployment{scaleScenario: s, t: t, k: k, began: time.Now()}
+				p99 := d.run(rand.New(rand.NewPCG(*firstSeed, 99)))
+				sizes := slices.Compact(d.sizes)
+				t.Logf("replicas %v, p99 %.1f s", sizes, p99)
+				if slices.Min(sizes) < s.least || slices.Max(sizes) > s.members || len(sizes) > 3 || p99 > s.p99 {
+					t.Errorf("got replicas %v and a p99 wait of %.1f s, want %d to %d, at most two changes, and %.0f s", sizes, p99, s.least, s.members, s.p99)
+				}
+			})
+		})
+	}
+}
+
+// A cpuLimit is a container with two threads and half a CPU. It runs at full speed until it has used the
+// quota of the current period.
+type cpuLimit struct {
+	threads chan struct{}
+
+	mu        sync.Mutex
+	periodEnd time.Time
+	quota     time.Duration
+}
+
+func (c *cpuLimit) compute(work time.Duration) {
+	c.threads <- struct{}{}
+	defer func() { <-c.threads }()
+	for work > 0 {
+		slice, periodEnd := c.take(work)
+		time.Sleep(slice)
+		work -= slice
+		if work > 0 {
+			time.Sleep(time.Until(periodEnd))
+		}
+	}
+}
+
+func (c *cpuLimit) take(work time.Duration) (slice time.Duration, periodEnd time.Time) {
+	const period = 500 * time.Millisecond // five times Linux's, so that fewer and longer records suffice
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if now := time.Now(); !now.Before(c.periodEnd) {
+		c.periodEnd = now.Truncate(period).Add(period)
+		c.quota = period / 2
+	}
+	slice = min(work, c.quota)
+	c.quota -= slice
+	return slice, c.periodEnd
+}
+
 func TestAutoscaling(t *testing.T) {
 	if *scaleSeed == 0 {
 		t.Skip("a benchmark: pass -scale with a seed")
@@ -178,6 +255,7 @@ type pod struct {
 	*member.Member
 	stop    func()
 	pool    chan struct{}
+	cpu     cpuLimit
 	started time.Duration
 	since   [scalePartitions]time.Duration // of the first record; for the handler
 }
@@ -194,6 +272,7 @@ type deployment struct {
 	pods      []*pod
 	starting  []time.Duration // when each will join
 	replaced  time.Duration
+	surge     int   // pods above the replica count
 	needed    int   // the last value, as a query that bridges leader changes returns it
 	desired   []int // by the autoscaler's recent checks
 	sizes     []int // of each second
@@ -222,7 +301,13 @@ func (d *deployment) run(random *rand.Rand) float64 {
 			d.start()
 		}
 		if second >= 20 {
-			d.produce(random, &due)
+			ticks := max(d.ticks, 1)
+			for i := range ticks {
+				if i > 0 {
+					time.Sleep(time.Second / time.Duration(ticks))
+				}
+				d.produce(random, &due, 1/float64(ticks))
+			}
 			if d.each != nil {
 				d.each(d)
 			}
@@ -231,7 +316,7 @@ func (d *deployment) run(random *rand.Rand) float64 {
 			}
 		}
 		if d.now() >= d.from {
-			d.sizes = append(d.sizes, len(d.pods)+len(d.starting))
+			d.sizes = append(d.sizes, d.replicas())
 		}
 		<-tick
 	}
@@ -251,12 +336,12 @@ func (d *deployment) run(random *rand.Rand) float64 {
 	return waits[len(waits)*99/100]
 }
 
-// produce writes one second of Poisson arrivals.
-func (d *deployment) produce(random *rand.Rand, due *[scalePartitions]float64) {
+// produce writes some seconds of Poisson arrivals.
+func (d *deployment) produce(random *rand.Rand, due *[scalePartitions]float64, seconds float64) {
 	var records []*kgo.Record
 	d.mu.Lock()
 	for n := range due {
-		for due[n] += d.rate(d.now(), n); due[n] >= 0; due[n] -= random.ExpFloat64() {
+		for due[n] += seconds * d.rate(d.now(), n); due[n] >= 0; due[n] -= random.ExpFloat64() {
 			records, d.written[n] = append(records, &kgo.Record{Topic: "t", Partition: int32(n)}), append(d.written[n], d.now())
 		}
 	}
@@ -267,7 +352,7 @@ func (d *deployment) produce(random *rand.Rand, due *[scalePartitions]float64) {
 // autoscale is one check of a HorizontalPodAutoscaler with the default behavior: a tolerance of 10%, at
 // most a doubling or 4 more pods, and a scale-down window of 300 s. A pod takes 30 s to start.
 func (d *deployment) autoscale() {
-	n, lag := len(d.pods)+len(d.starting), 0
+	n, lag := d.replicas(), 0
 	d.mu.Lock()
 	for p := range d.written {
 		lag += len(d.written[p]) - d.handled[p]
@@ -322,8 +407,8 @@ func (d *deployment) start() {
 			d.t.Logf("%4.0f s: %s", d.now().Seconds(), e.Reason)
 		}
 	}
-	if d.unlimited {
-		cfg.Concurrency = 0
+	if d.config != nil {
+		d.config(&cfg)
 	}
 	m, err := member.New(cfg)
 	if err != nil {
@@ -331,6 +416,7 @@ func (d *deployment) start() {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	p := &pod{Member: m, stop: stop, pool: make(chan struct{}, 1), started: d.now()}
+	p.cpu.threads = make(chan struct{}, 2)
 	d.pods = append(d.pods, p)
 	handler := member.Each(func(_ context.Context, r *kgo.Record) error { return d.consume(p, r) })
 	if d.batches {
@@ -377,4 +463,20 @@ func (d *deployment) stop(i int) {
 func (d *deployment) replace(i int) {
 	d.stop(i)
 	d.starting, d.replaced = append(d.starting, d.now()+30*time.Second), d.now()
+}
+
+func (d *deployment) replicas() int { return len(d.pods) + len(d.starting) - d.surge }
+
+// rollOut takes the next step in replacing the pods that are older than a release, with a maxSurge of 1 and a
+// minReadySeconds of 30.
+func (d *deployment) rollOut(release time.Duration) {
+	switch {
+	case d.now() < release || d.pods[0].started >= release || len(d.starting) > 0:
+	case d.surge == 0:
+		d.surge = 1
+		d.starting = append(d.starting, d.now()+5*time.Second)
+	case d.now() >= d.pods[len(d.pods)-1].started+30*time.Second:
+		d.surge = 0
+		d.stop(0)
+	}
 }

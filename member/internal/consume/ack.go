@@ -33,7 +33,7 @@ func newAck(ctx context.Context, c *call) callstate.Ack {
 	if c.returned.Load() || scope.From >= scope.To {
 		return callstate.EndedAck(ctx, callstate.ErrNoRecords)
 	}
-	c.Deferred.Store(true)
+	c.deferTiming(scope)
 	a := &ack{work: newExplicitWork(c, deferred, scope), urgent: alreadyClosed}
 
 	p := c.lane.of

@@ -67,7 +67,8 @@ type partition struct {
 	watched partitionProgress
 
 	meter        *meter.Partition // nil without AutoBalance; never changes
-	polled, kept int64            // records, and those of them that are for the handler
+	loadState    loadState
+	polled, kept int64 // records, and those of them that are for the handler
 }
 
 func newPartition(id topicPartition, memory buffer.Account) *partition {

@@ -31,6 +31,7 @@ func (p *partition) Offsets() commit.Offsets {
 	return commit.Offsets{
 		TopicID: p.offsets.topicID, Position: position, Committed: p.offsets.committed, CommittedAt: p.offsets.committedAt, Passed: p.offsets.passed,
 		Revoking: p.phase == draining, Released: p.phase == released, Unknown: p.offsets.unknownTopic, Deleted: p.offsets.deleted,
+		NoteOutdated: p.loadState.isOutdated(),
 	}
 }
 
@@ -39,6 +40,7 @@ func (p *partition) SetCommitted(offset kgo.EpochOffset) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.offsets.setCommitted(offset)
+	p.loadState.committed()
 }
 
 // Correct implements commit.Partition.

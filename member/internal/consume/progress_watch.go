@@ -65,7 +65,8 @@ func (w progressWatch) run(ctx context.Context, halted <-chan struct{}) {
 			return
 		}
 		var stale []*endQuery
-		for _, p := range w.consumer.sorted() {
+		parts := w.consumer.sorted()
+		for _, p := range parts {
 			e, query := w.sample(p)
 			if e.Kind != "" {
 				w.consumer.emit(e)
@@ -73,6 +74,9 @@ func (w progressWatch) run(ctx context.Context, halted <-chan struct{}) {
 			if query != nil {
 				stale = append(stale, query)
 			}
+		}
+		if w.cfg.Meter != nil {
+			updateLoadStates(parts, w.cfg.Concurrency)
 		}
 		if len(stale) > 0 {
 			w.refreshEnds(ctx, stale)
@@ -92,6 +96,7 @@ func (w progressWatch) sample(p *partition) (e events.Event, query *endQuery) {
 		return events.Event{}, nil
 	}
 	p.meterArrivalsLocked(now)
+	p.loadState.diagnose(now, v)
 	if p.watched.NeedsEnd(now) {
 		query = &endQuery{partition: p, at: now, next: p.fetch.Next(), idle: p.isIdleLocked(), unplaced: p.handledUpToLocked() < 0}
 	}

@@ -61,11 +61,25 @@ type Result struct {
 	Interrupted bool // it was cut short, through no fault of the handler
 }
 
-// End ends the call.
+// Defer ends the call, because the handler has passed its work to sink. If sink is nil, the work cannot be
+// timed, and the partition reports no cost from now on.
+func (c *Call) Defer(now time.Time, r Result, sink *Sink) {
+	if sink == nil {
+		c.partition.unmeasured.Store(true)
+	} else {
+		c.partition.sink.Store(sink)
+	}
+	c.End(now, r)
+}
+
+// End ends the call, unless it has ended.
 func (c *Call) End(now time.Time, r Result) {
 	m := c.partition.meter
+	if c.ended.Swap(true) {
+		return
+	}
 	defer m.running.Add(-1)
-	if c.ended.Store(true); !c.timed.Load() {
+	if !c.timed.Load() {
 		return
 	}
 	m.mu.Lock()

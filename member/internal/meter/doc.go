@@ -10,11 +10,14 @@
 // record in a full batch, plus its share of failed calls. If the handler hides a
 // limit, such as a connection pool or the CPU, the time spent waiting for it is not cost.
 //
+// A call is timed until it defers its work. If that goes to a [Sink], the cost is that of
+// the sink's writes, unless the calls occupy more of the member. Other deferred work has no cost.
+//
 // A partition that another member has measured keeps that cost while caches are cold: for
 // 75 s, and longer if its cost is still higher. The extra work of that time is the price
 // of a move, which each owner passes on to the next.
 //
 // The package does no I/O, reads no clock and starts no goroutine. One mutex guards a
-// [Meter] and its partitions, and nothing is called while it is held. A limited number of
+// [Meter] and its partitions, and only that of a Sink is taken while it is held. A limited number of
 // steps is timed per second, so the overhead does not grow with throughput.
 package meter

@@ -88,7 +88,7 @@ func (h handler) run(meanCost float64, seconds int) (notes [][]memberbytes.Load,
 		default:
 			loads := make([]memberbytes.Load, len(parts))
 			for n, p := range parts {
-				loads[n], _ = p.Load(clock())
+				loads[n], _ = loadOf(p, clock())
 			}
 			notes = append(notes, loads)
 		}
@@ -214,14 +214,14 @@ func TestAMovedPartitionReportsItsOldCostWhileCachesAreCold(t *testing.T) {
 			}
 			p.Begin(now).End(now.Add(time.Duration(cost*float64(time.Second))), meter.Result{Handled: 1, Single: true})
 			now = now.Add(time.Second)
-			if load, _ := p.Load(now); load.Inherited && load.Cost == old {
+			if load, _ := loadOf(p, now); load.Inherited && load.Cost == old {
 				until++
 			}
 			if _, demand := p.Demand(); second == 20 && math.Abs(demand-cost) > 0.01 {
 				t.Errorf("%s: got a demand of %.2f, want %.2f, as measured on this member", test.name, demand, cost)
 			}
 		}
-		notes := p.Notes(now, memberbytes.Sizing{})
+		notes := p.Notes(now, meter.Running, memberbytes.Sizing{})
 		load, _ := memberbytes.ReadLoad(notes)
 		price := meter.ReadContext(notes).Cold.Price()
 		if math.Abs(until-test.until) > 0.1*test.until || math.Abs(price-test.price) > 0.1*test.price || math.Abs(load.Cost-test.cost) > 0.01 {
@@ -272,6 +272,49 @@ func TestRecordsThatSkipTheHandlerAreNoDemand(t *testing.T) {
 		}
 		if _, got := p.Demand(); math.Abs(got-want) > 0.01 {
 			t.Errorf("%d records in 1,000 offsets: got a demand of %.2f, want %v", kept, got, want)
+		}
+	}
+}
+
+func loadOf(p *meter.Partition, now time.Time) (memberbytes.Load, bool) {
+	return memberbytes.ReadLoad(p.Notes(now, meter.Running, memberbytes.Sizing{}))
+}
+
+func TestContextOfOtherReleasesIsRead(t *testing.T) {
+	released := meter.Context{Cold: meter.Cold{Seconds: 120, Factor: 3}, Saturated: true}
+	current := meter.Context{Cold: released.Cold, Saturated: true, State: meter.Held, Source: meter.SinkWrites}
+	for text, want := range map[string]meter.Context{"120,300,1": released, "120,300,1,2,1": current, "120,300,1,9,x,7": released} {
+		if got := meter.ReadContext("m groupkit.meter=" + text); got != want {
+			t.Errorf("got %+v from %q, want %+v", got, text, want)
+		}
+	}
+}
+
+// A write takes 900 ms, plus 1 ms for each of up to 900 records.
+func TestSinkCostIsThatOfAFullWrite(t *testing.T) {
+	for name, test := range map[string]struct {
+		sizes []int
+		cost  float64
+		limit memberbytes.Limit
+	}{
+		"full writes":                      {[]int{900}, 0.002, memberbytes.KnownLimit},
+		"small writes that vary":           {[]int{50, 150}, 0.002, memberbytes.KnownLimit},
+		"equal small writes show no limit": {[]int{100}, 0.01, memberbytes.NoLimit},
+	} {
+		now := time.Unix(0, 0)
+		sink := meter.NewSink(now)
+		p := meter.New(meter.Config{Concurrency: 8}, now).Partition("t")
+		for i := range 300 {
+			result := meter.Result{Handled: test.sizes[i%len(test.sizes)]}
+			call := p.Begin(now)
+			call.Defer(now, result, sink)
+			write := sink.Begin(now, result.Handled, 900)
+			now = now.Add(time.Duration(900+result.Handled) * time.Millisecond)
+			write.End(now, result)
+			call.End(now, result) // it has waited for room
+		}
+		if got, _ := loadOf(p, now); math.Abs(got.Cost/test.cost-1) > 0.1 || got.Slots != 1 || got.Limit != test.limit {
+			t.Errorf("%s: got %+v, want a cost of %v, one slot and limit %d", name, got, test.cost, test.limit)
 		}
 	}
 }

@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// contextNote precedes a [Context] in offset metadata: the seconds and the percentage of its Cold, and 1 if
-// it is Saturated, separated by commas. Readers ignore further fields. Unlike the load note, only members
+// contextNote precedes a [Context] in offset metadata: the seconds and the percentage of its Cold, 1 if it is
+// Saturated, its State and its Source, separated by commas. Earlier releases write only the first three.
+// Readers ignore further fields. Unlike the load note, only members
 // read it. Its key sorts before that of memberbytes.PartitionsNote, which must stay last.
 const contextNote = " groupkit.meter="
 
@@ -17,7 +18,29 @@ const maxFactor = 100
 type Context struct {
 	Cold      Cold
 	Saturated bool // the owner's slots are nearly always in use, so records wait for a slot
+	State     State
+	Source    Source
 }
+
+// A State says whether more capacity would reduce a partition's lag.
+type State uint8
+
+// The states. Members of earlier releases report none.
+const (
+	Unreported State = iota
+	Running          // however slowly
+	Held             // it is blocked or paused
+)
+
+// A Source says how a partition's cost was measured.
+type Source uint8
+
+// The sources.
+const (
+	HandlerCalls Source = iota
+	SinkWrites
+	Unmeasured // the handler defers its work
+)
 
 // A Cold is the time after a move in which a partition's records cost more, on average by Factor.
 // Factor is 0 if no move has been measured.
@@ -35,7 +58,7 @@ func (c Context) Note() string {
 	if c.Saturated {
 		saturated = 1
 	}
-	return fmt.Sprintf("%s%.0f,%.0f,%d", contextNote, c.Cold.Seconds, 100*min(c.Cold.Factor, maxFactor), saturated)
+	return fmt.Sprintf("%s%.0f,%.0f,%d,%d,%d", contextNote, c.Cold.Seconds, 100*min(c.Cold.Factor, maxFactor), saturated, c.State, c.Source)
 }
 
 // ReadContext returns the context in offset metadata, which is zero if it is missing or invalid.
@@ -45,15 +68,26 @@ func ReadContext(metadata string) Context {
 		return Context{}
 	}
 	text, _, _ = strings.Cut(text, " ")
-	var numbers [3]float64
+	const required = 3
+	var numbers [5]uint64
 	for i := range numbers {
 		var field string
 		field, text, _ = strings.Cut(text, ",")
 		number, err := strconv.ParseUint(field, 10, 16)
-		if err != nil {
+		if err != nil && i < required {
 			return Context{}
 		}
-		numbers[i] = float64(number)
+		numbers[i] = number
 	}
-	return Context{Cold{min(numbers[0], maxColdSeconds), min(numbers[1]/100, maxFactor)}, numbers[2] == 1}
+	c := Context{
+		Cold:      Cold{Seconds: min(float64(numbers[0]), maxColdSeconds), Factor: min(float64(numbers[1])/100, maxFactor)},
+		Saturated: numbers[2] == 1,
+	}
+	if numbers[3] <= uint64(Held) {
+		c.State = State(numbers[3])
+	}
+	if numbers[4] <= uint64(Unmeasured) {
+		c.Source = Source(numbers[4])
+	}
+	return c
 }

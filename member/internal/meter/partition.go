@@ -24,6 +24,9 @@ type Partition struct {
 	meter   *Meter
 	perCall *float64 // the topic's
 
+	sink       atomic.Pointer[Sink] // that got the latest records, or nil
+	unmeasured atomic.Bool          // other work was deferred
+
 	stride   atomic.Int32 // records per step
 	usual    usual
 	failures float64 // the recent fraction of calls
@@ -88,50 +91,72 @@ func (p *Partition) Arrived(now time.Time, a Arrivals) {
 	p.arrived, p.at = a, now
 }
 
-// Notes returns the measurements as notes to append to offset metadata, or "" if there are none yet.
-func (p *Partition) Notes(now time.Time, sizing memberbytes.Sizing) string {
-	load, ok := p.Load(now)
-	if !ok {
-		return ""
+// Notes returns the state and the measurements, if there are any, as notes to append to offset metadata.
+func (p *Partition) Notes(now time.Time, state State, sizing memberbytes.Sizing) string {
+	p.meter.mu.Lock()
+	defer p.meter.mu.Unlock()
+	load, context := p.measure()
+	context.State = state
+	if load.Cost == 0 && !load.Failing && context.Source != Unmeasured {
+		return context.Note()
 	}
+	load.At = now
 	load.Sizing = sizing
-	m := p.meter
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return load.Note() + Context{p.start.cold(), m.busy > saturation}.Note()
+	return load.Note() + context.Note()
 }
 
-// Load returns the measurements, or false if there is nothing to report yet.
-func (p *Partition) Load(now time.Time) (memberbytes.Load, bool) {
+func (p *Partition) measure() (memberbytes.Load, Context) {
 	m := p.meter
-	m.mu.Lock()
-	defer m.mu.Unlock()
 	p.rescale()
 	load := memberbytes.Load{Slots: float64(m.limit.slots), Limit: m.limit.kind}
-	if cost := p.cost.Value(); cost > 0 && !p.start.active {
-		load.Cost, load.Error = cost*p.recordsPerOffset(), p.cost.Error()/cost
-	} else if p.inherited != nil {
-		load, load.Inherited = *p.inherited, true
+	context := Context{Cold: p.start.cold(), Saturated: m.busy > saturation}
+	var writes memberbytes.Load
+	var writesSaturated bool
+	if sink := p.sink.Load(); sink != nil {
+		writes, writesSaturated = sink.load()
+	}
+	switch cost := p.cost.Value(); {
+	case p.unmeasured.Load():
+		context.Source = Unmeasured
+	case writes.Cost > cost/load.Slots:
+		load = writes
+		load.Cost *= p.recordsPerOffset()
+		context.Source = SinkWrites
+		context.Saturated = writesSaturated
+	case writes.Slots > 0 && writes.Cost == 0: // no write has succeeded yet
+	case cost > 0 && !p.start.active:
+		load.Cost = cost * p.recordsPerOffset()
+		load.Error = p.cost.Error() / cost
+	case p.inherited != nil:
+		load = *p.inherited
+		load.Inherited = true
+	}
+	if load.Cost > 0 && !load.Inherited {
+		m.source = context.Source
 	}
 	if p.rate.Known() {
 		load.Rate = p.rate.Value()
 	}
-	load.At, load.Keyed, load.Failing = now, m.cfg.Keyed, p.failures > failingShare
-	return load, load.Cost > 0 || load.Failing
+	load.Keyed = m.cfg.Keyed && context.Source != SinkWrites
+	load.Failing = writes.Failing || p.failures > failingShare
+	return load, context
 }
 
 // Demand returns the partition's offsets per second, and the handler seconds per second that they need
-// on this member. Unlike Load, it does not use the cost that an earlier owner measured.
+// on this member. Unlike Notes, it does not use the cost that an earlier owner measured.
 func (p *Partition) Demand() (rate, demand float64) {
 	p.meter.mu.Lock()
 	defer p.meter.mu.Unlock()
-	p.rescale()
+	load, context := p.measure()
 	rate, cost := p.rate.Value(), p.cost.Value()
 	if !p.cost.Known() && p.usual.service != nil {
 		cost = p.usual.service[p.model]
 	}
 	if !p.rate.Known() && p.inherited != nil {
 		rate = p.inherited.Rate
+	}
+	if context.Source != HandlerCalls {
+		return rate, rate * load.Cost
 	}
 	return rate, rate * cost * p.recordsPerOffset()
 }

@@ -32,6 +32,7 @@ type batch struct {
 	pieces  []piece
 	records int
 	bytes   int64
+	full    bool // the next record did not fit
 }
 
 // A piece is the leading records of a part.
@@ -124,6 +125,7 @@ func (q *queue) take(parts int) (b batch) {
 			size := buffer.PayloadOf(r)
 			fits := b.records < q.limits.Records && b.bytes+size <= q.limits.Bytes
 			if !fits && b.records > 0 {
+				b.full = true
 				break
 			}
 			n++

@@ -14,6 +14,7 @@ import (
 
 	"github.com/groupkit/groupkit/member/internal/buffer"
 	"github.com/groupkit/groupkit/member/internal/callstate"
+	"github.com/groupkit/groupkit/member/internal/meter"
 	"github.com/groupkit/groupkit/member/internal/safecall"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
@@ -29,6 +30,15 @@ type Limits struct {
 	Wait    time.Duration
 }
 
+// fullBatch returns how many records like those of b fit in a write.
+func (l Limits) fullBatch(b batch) int {
+	if b.full {
+		return b.records
+	}
+	recordBytes := max(b.bytes/int64(b.records), 1)
+	return int(min(int64(l.Records), l.Bytes/recordBytes))
+}
+
 // A WriteFunc is the user's function.
 type WriteFunc = func(context.Context, []*kgo.Record) error
 
@@ -36,6 +46,7 @@ type WriteFunc = func(context.Context, []*kgo.Record) error
 type Sink struct {
 	write    WriteFunc
 	panicked safecall.PanicFunc
+	meter    *meter.Sink
 
 	mu       sync.Mutex
 	queue    queue
@@ -46,8 +57,11 @@ type Sink struct {
 
 // New returns an empty sink.
 func New(limits Limits, write WriteFunc, panicked safecall.PanicFunc) *Sink {
-	return &Sink{write: write, panicked: panicked, queue: queue{limits: limits}, maxParts: limits.Records}
+	return &Sink{write: write, panicked: panicked, meter: meter.NewSink(time.Now()), queue: queue{limits: limits}, maxParts: limits.Records}
 }
+
+// Meter returns the measurements of the writes, for AutoBalance.
+func (s *Sink) Meter() *meter.Sink { return s.meter }
 
 // Add buffers the records of a handler call, at least one, and returns the handler's result. It waits while a
 // full batch waits for its write.
@@ -158,8 +172,10 @@ func (s *Sink) next() (b batch, wait time.Duration, more bool) {
 }
 
 func (s *Sink) writeBatch(b batch) {
+	timing := s.meter.Begin(time.Now(), b.records, s.queue.limits.fullBatch(b))
 	err := s.callWrite(b)
 	canceled := slices.ContainsFunc(b.pieces, func(p piece) bool { return p.of.hasEnded() })
+	timing.End(time.Now(), meter.Result{Handled: b.records, Failed: err != nil, Interrupted: canceled})
 
 	s.mu.Lock()
 	switch {

@@ -296,6 +296,9 @@ func shareLoadNotes(t *testing.T, release libraryVersion) {
 		leader := start(release, "first")
 		for _, v := range []libraryVersion{currentVersion, release} {
 			next := start(v, v.name)
+			if v.name == release.name {
+				time.Sleep(90 * time.Second) // until the current leader has an estimate
+			}
 			offsets, err := kadm.NewClient(admin).FetchOffsets(t.Context(), "g")
 			note, _ := memberbytes.ReadLoad(offsets["t"][leader.partitions()[0]].Metadata)
 			if v.name == release.name && note.Sizing.Needed == 0 {
