@@ -125,25 +125,36 @@ func deploy(at, interval float64, members int) (changes []change) {
 	return changes
 }
 
-// compareWorkloads runs each seed's workload with and without AutoBalance. One seed in 25 may miss the target.
+func (r result) isWorseThan(other result) bool { return r.p99 > 1.2*other.p99+2 }
+
+// compareWorkloads runs each seed's workload with and without AutoBalance. Which partitions share a member is
+// a matter of luck, so a control that only balances counts misses the target too. AutoBalance may miss it on
+// one seed in 25 more than the control does.
 func compareWorkloads(t *testing.T, seeds []uint64, run func(scenario, uint64) result) {
-	var missed []uint64
+	var missed, controlMissed []uint64
 	var better int
 	for _, seed := range seeds {
 		s, about := drawWorkload(seed)
 		on := run(s, seed)
 		s.off = true
 		off, verdict := run(s, seed), "met"
-		if on.p99 > 1.2*off.p99+2 {
+		if *seedCount > 0 { // the usual seeds must all meet the target
+			s.control = true
+			if run(s, seed).isWorseThan(off) {
+				controlMissed = append(controlMissed, seed)
+			}
+		}
+		if on.isWorseThan(off) {
 			missed, verdict = append(missed, seed), "MISSED"
-		} else if off.p99 > 1.2*on.p99+2 {
+		} else if off.isWorseThan(on) {
 			better, verdict = better+1, "better"
 		}
 		t.Logf("seed %d %s: p99 wait %.1f s with %d moves; without AutoBalance %.1f s with %d; %s", seed, verdict, on.p99, on.moves, off.p99, off.moves, about)
 	}
 	t.Logf("met on %d of %d seeds, and better by the same margin on %d", len(seeds)-len(missed), len(seeds), better)
-	if 25*len(missed) > len(seeds) {
-		t.Errorf("got a p99 wait above 1.2 times that without AutoBalance plus 2 s on seeds %v, want at most 1 in 25", missed)
+	t.Logf("the control missed on seeds %v", controlMissed)
+	if 25*(len(missed)-len(controlMissed)) > len(seeds) {
+		t.Errorf("got a p99 wait above 1.2 times that without AutoBalance plus 2 s on seeds %v, want at most 1 in 25 more than the control's %d", missed, len(controlMissed))
 	}
 }
 

@@ -33,6 +33,9 @@ func TestWithRealMembers(t *testing.T) {
 func (s scenario) runMembers(t *testing.T, k *membertest.Kafka, seed uint64) (r result) {
 	s = s.withDefaults()
 	cfg := member.Config{Group: "g", AutoBalance: !s.off, Concurrency: s.concurrency, MaxBatch: cmp.Or(s.batch, 5)}
+	if s.control {
+		cfg.Protocols = []member.Protocol{{Assignor: balanced}}
+	}
 	if s.arrivals != nil {
 		cfg.CommitInterval = 5 * time.Second // saves CPU
 	}

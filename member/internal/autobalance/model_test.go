@@ -51,8 +51,9 @@ type scenario struct {
 	hang     hang
 	script   func(w *world)
 
-	oracle bool // the assignor gets the true weights, and is consulted every 30 s
-	off    bool // the default assignor
+	oracle  bool // the assignor gets the true weights, and is consulted every 30 s
+	off     bool // the default assignor
+	control bool // with off: the assignor of AutoBalance, without weights
 }
 
 // arrivalTick is long, because each tick costs real members a fetch.
@@ -511,7 +512,9 @@ func (w *world) rebalance() {
 		if w.oracle {
 			g = w.truth()
 		} else if w.off {
-			a = assign.CooperativeSticky()
+			if !w.control {
+				a = assign.CooperativeSticky()
+			}
 		} else {
 			if w.policy.Observed().IsZero() {
 				w.observe()
