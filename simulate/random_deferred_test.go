@@ -147,10 +147,14 @@ func (w *randomRun) acknowledge(p *runProcess, ack *member.Ack, records []*kgo.R
 func (w *randomRun) forget(ctx context.Context, p *runProcess) error {
 	w.deferred.forgotten.Add(1)
 	w.t.Logf("%s forgets an Ack", p.host.Name)
-	reported := time.Now().Add(max(time.Minute, p.tuning.StallTimeout) + w.session)
+	overdue := time.Now().Add(max(time.Minute, p.tuning.StallTimeout))
+	deadline := overdue.Add(w.rebalance) // a partition that is being revoked is not blocked, but its Acks end
+	mustReport := !w.pauses              // an earlier record may wait for Resume
 	for !w.calm && Work(w.session/5)(ctx, nil) == nil {
-		mustReport := time.Now().After(reported) && !w.pauses // a paused partition is not blocked
-		if mustReport && p.member.Health().Err == nil {
+		if time.Now().After(overdue) && p.member.Health().Err != nil {
+			mustReport = false
+		}
+		if mustReport && time.Now().After(deadline) {
 			w.t.Errorf("the health of %s is %q with a forgotten Ack, want an error", p.host.Name, p.member.Health())
 			break
 		}
