@@ -165,7 +165,7 @@ func (j *gridJob) startMeter(ledger *gridLedger) (stop func() gridReport) {
 	began, handled, cpu := time.Now(), ledger.handled.Load(), processorTime()
 	return func() gridReport {
 		report := gridReport{Elapsed: time.Since(began), Records: ledger.handled.Load() - handled, CPU: processorTime() - cpu}
-		report.Allocated = float64(allocatedBytes()-allocated) / float64(report.Records)
+		report.Allocated = float64(allocatedBytes()-allocated) / float64(max(report.Records, 1)) // JSON has no infinity
 		if j.Cell.Rate == gridBacklog { // records that the warm-up has prefetched would count as free
 			report.Allocated = float64(allocatedBytes()) / float64(handled+report.Records)
 		}
