@@ -166,7 +166,7 @@ func (j *gridJob) startMeter(ledger *gridLedger) (stop func() gridReport) {
 	return func() gridReport {
 		report := gridReport{Elapsed: time.Since(began), Records: ledger.handled.Load() - handled, CPU: processorTime() - cpu}
 		report.Allocated = float64(allocatedBytes()-allocated) / float64(max(report.Records, 1)) // JSON has no infinity
-		if j.Cell.Rate == gridBacklog { // records that the warm-up has prefetched would count as free
+		if j.Cell.Rate == gridBacklog {                                                          // records that the warm-up has prefetched would count as free
 			report.Allocated = float64(allocatedBytes()) / float64(handled+report.Records)
 		}
 		close(done)
