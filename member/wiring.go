@@ -68,7 +68,7 @@ func New(cfg Config) (*Member, error) {
 // wireMembership creates the components that the client's options refer to. For unmeasured, see classic.Owner.
 func (m *Member) wireMembership(bypasses *commit.BypassWatch, unmeasured assign.Assignor) {
 	cfg := &m.cfg
-	m.channel = channel.New(channel.Config{Tapped: true, Prepared: []channel.Purpose{channel.Lease, channel.General}})
+	m.channel = channel.New(channel.Config{Tapped: true, Leased: true})
 	membership := session.Config{
 		Channel: m.channel, Group: cfg.Group, Topics: cfg.Topics, RangeAssignor: len(cfg.RetryDelays) > 0, Ready: m.ready,
 		Suspended:  func(cause error) { m.consumer.Suspend(cause) },

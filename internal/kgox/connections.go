@@ -133,7 +133,7 @@ func (c *Connections) Dialer(dial DialFunc) DialFunc {
 			}
 			if used.Err() == nil {
 				if c.isRetriedEOF(err) { // in the TLS handshake
-					err = asTemporary(&net.OpError{Op: "dial", Net: network, Err: errPeerClosed})
+					err = asTemporary(&net.OpError{Op: "dial", Net: network, Err: explainUnanswered(errPeerClosed)})
 				}
 				return nil, err
 			}
@@ -190,6 +190,7 @@ type brokerConn struct {
 	dialed   time.Time
 	lastRead atomic.Int64 // nanoseconds after dialed
 	idle     atomic.Bool  // data has arrived since the last write
+	answered atomic.Bool  // any data has arrived
 }
 
 func (c *brokerConn) Read(p []byte) (int, error) {
@@ -197,6 +198,7 @@ func (c *brokerConn) Read(p []byte) (int, error) {
 	if n > 0 {
 		c.lastRead.Store(int64(time.Since(c.dialed)))
 		c.idle.Store(true)
+		c.answered.Store(true)
 	}
 	if tap := c.tap.Load(); tap != nil {
 		if tap.read(p[:n]); err != nil {
@@ -228,10 +230,14 @@ func (c *brokerConn) Close() error {
 func (c *brokerConn) explain(err error) error {
 	switch {
 	case err == nil:
+		return nil
 	case c.to.ctx.Err() != nil:
 		return errAbandoned
 	case c.of.isRetriedEOF(err):
-		return errPeerClosed
+		err = errPeerClosed
+	}
+	if !c.answered.Load() {
+		return explainUnanswered(err)
 	}
 	return err
 }

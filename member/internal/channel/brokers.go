@@ -37,7 +37,7 @@ func (c *Channel) first(ctx context.Context, brokers []Broker, req kmsg.Request)
 		var next <-chan time.Time
 		if len(brokers) > 0 {
 			b, req := brokers[0], own(req) // the caller may reuse req while this attempt is running
-			if !c.spawn(func() { resp, err := c.Send(ctx, Cluster, b, req); results <- result{resp, err} }) {
+			if !c.spawn(func() { resp, err := c.Send(ctx, Normal, b, req); results <- result{resp, err} }) {
 				return nil, kgo.ErrClientClosed
 			}
 			brokers, pending, next = brokers[1:], pending+1, time.After(patience)
@@ -131,7 +131,7 @@ func (c *Channel) Leaders(ctx context.Context, parts []kgox.TopicPartition, refr
 	}
 	leaders, complete := group()
 	for b := range leaders {
-		complete = complete && !c.line(Cluster, b).failing.Load()
+		complete = complete && !c.pool(b).failing.Load()
 	}
 	if complete && !refresh {
 		return leaders
@@ -174,12 +174,12 @@ func (c *Channel) PrepareFetches(partitions map[string]map[int32]kgo.Offset) (st
 }
 
 // TopicID returns the latest ID that kgo has seen for a topic, or zero. It sends no request.
-func (c *Channel) TopicID(topic string) [16]byte {
-	metadata := kgox.CachedMetadata(c.client, topic)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if metadata != nil && len(metadata.Topics) == 1 && metadata.Topics[0].TopicID != [16]byte{} {
-		c.topicIDs[topic] = metadata.Topics[0].TopicID // kgo may prune its cache
+func (c *Channel) TopicID(topic string) [16]byte { return c.topics.read(c.client, topic) }
+
+// CachedTopicID is TopicID for frequent calls. It copies kgo's metadata only after that was refreshed.
+func (c *Channel) CachedTopicID(topic string) [16]byte {
+	if id, current := c.topics.cached(topic); current {
+		return id
 	}
-	return c.topicIDs[topic]
+	return c.TopicID(topic)
 }

@@ -15,14 +15,12 @@ import (
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
-// A Purpose selects one of the connections to a broker.
-type Purpose int
+// A Priority orders the requests that wait for a connection.
+type Priority int
 
 const (
-	General Purpose = iota // commits, committed offsets and probes
-	Lease                  // the heartbeats of a member's lease, and its LeaveGroup
-	Term                   // the heartbeats of a group leader's term
-	Cluster                // requests that are not for the coordinator: ListOffsets, Metadata and lookups
+	Normal Priority = iota // commits, offsets, metadata and probes
+	Urgent                 // heartbeats that renew a lease, and LeaveGroup
 )
 
 // Config configures a Channel. The zero value is for a kgo client that consumes as a group member.
@@ -35,9 +33,9 @@ type Config struct {
 	Tapped bool
 	// Commits means that the user commits through the client, so the connection of its heartbeats is never interrupted.
 	Commits bool
-	// Prepared are the connections to the coordinator that are opened during a rebalance, so that no
-	// partition waits for their handshakes.
-	Prepared []Purpose
+	// Leased means that a heartbeat follows each assignment. Its connection is then opened while the
+	// assignment is awaited, so that no partition waits for the handshake.
+	Leased bool
 }
 
 // A Channel sends the requests of one member. Pass it to kgo.WithHooks; it serves the first client of a
@@ -47,29 +45,26 @@ type Channel struct {
 	// through it.
 	Connections kgox.Connections
 
-	cfg     Config
-	doubted chan struct{} // capacity 1: look the coordinator up
-	moved   chan struct{} // capacity 1: a lookup has found another coordinator
-	watched groupWatch
+	cfg      Config
+	doubted  chan struct{} // capacity 1: look the coordinator up
+	moved    chan struct{} // capacity 1: a lookup has found another coordinator
+	watched  groupWatch
+	renewals renewals
+	topics   topicIDs
 
 	// Set by OnNewClient.
-	bind     sync.Once
-	client   *kgo.Client
-	settings kgox.Settings
-	period   time.Duration // how long the coordinator may be silent before other brokers are asked about it
+	bind           sync.Once
+	client         *kgo.Client
+	settings       kgox.Settings
+	period         time.Duration // how long the coordinator may be silent before other brokers are asked about it
+	requestTimeout time.Duration // kgo.RequestTimeoutOverhead
 
 	mu               sync.Mutex
 	workers          sync.WaitGroup // added to with mu held, while the client is open
-	lines            map[lineKey]*line
+	pools            map[Broker]*pool
 	coordinator      coordinator
 	offset, rotation int           // select the brokers for Request
 	latency          time.Duration // of the last such request
-	topicIDs         map[string][16]byte
-}
-
-type lineKey struct {
-	purpose Purpose
-	broker  Broker
 }
 
 // A Broker is a broker at one address. A seed broker has a negative ID.
@@ -94,7 +89,7 @@ func New(cfg Config) *Channel {
 	c := &Channel{
 		cfg: cfg, doubted: make(chan struct{}, 1), moved: make(chan struct{}, 1),
 		offset: rand.N(1 << 16), // so that the members of a group do not all use the same brokers
-		lines:  make(map[lineKey]*line), topicIDs: make(map[string][16]byte),
+		pools:  make(map[Broker]*pool),
 	}
 	c.watched.conns = connWatch{unused: make(map[int32]net.Conn), conns: make(map[connKey]net.Conn)}
 	c.coordinator.changed, c.coordinator.change = context.WithCancel(context.Background())
@@ -122,7 +117,10 @@ func (c *Channel) bindTo(client *kgo.Client) {
 			s = kgox.SettingsOf(client)
 		}
 		c.mu.Lock()
-		c.client, c.settings, c.period = client, s, min(max(s.Session/10, 500*time.Millisecond), 2*time.Second)
+		c.client = client
+		c.settings = s
+		c.period = min(max(s.Session/10, 500*time.Millisecond), 2*time.Second)
+		c.requestTimeout = kgox.Value[time.Duration](client, kgo.RequestTimeoutOverhead)
 		c.coordinator.lookedUp = time.Now()
 		c.mu.Unlock()
 		c.watched.start()
@@ -174,27 +172,25 @@ func (c *Channel) spawn(f func()) bool {
 // backoff returns the wait after a number of failures in a row. It stays short, because a lease may be running out.
 func (c *Channel) backoff(failures int) time.Duration { return min(xsync.Backoff(failures), c.period) }
 
-func (c *Channel) line(purpose Purpose, b Broker) *line {
+func (c *Channel) pool(b Broker) *pool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	key := lineKey{purpose, b}
-	if c.lines[key] == nil {
-		c.lines[key] = c.newLine(purpose, b)
+	if c.pools[b] == nil {
+		c.pools[b] = newPool(c, b)
 	}
-	return c.lines[key]
+	return c.pools[b]
 }
 
-func (c *Channel) newLine(purpose Purpose, b Broker) *line {
-	// Heartbeats that take half a session cannot renew a lease, and a second attempt should fit into it.
+// timeout returns the limit for a request, and for each step of its handshake.
+func (c *Channel) timeout(priority Priority) time.Duration {
 	timeout := c.settings.Session
-	if purpose == Lease || purpose == Term {
+	if priority == Urgent { // a slower heartbeat cannot renew a lease, and a second attempt should fit into it
 		timeout /= 2
 	}
-	timeout = min(timeout, kgox.Value[time.Duration](c.client, kgo.RequestTimeoutOverhead))
-	return &line{channel: c, broker: b, timeout: max(timeout, 100*time.Millisecond)} // kgo's minimum
+	return max(min(timeout, c.requestTimeout), 100*time.Millisecond) // kgo's minimum
 }
 
 // Send sends req to one broker, without retries.
-func (c *Channel) Send(ctx context.Context, purpose Purpose, to Broker, req kmsg.Request) (Response, error) {
-	return c.line(purpose, to).send(ctx, req)
+func (c *Channel) Send(ctx context.Context, priority Priority, to Broker, req kmsg.Request) (Response, error) {
+	return c.pool(to).send(ctx, priority, req)
 }

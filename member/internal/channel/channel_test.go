@@ -67,7 +67,7 @@ func (r *rig) heartbeat(ctx context.Context) (Response, error) {
 	req := kmsg.NewPtrHeartbeatRequest()
 	req.Group = "g"
 	req.MemberID, req.Generation = r.client.GroupMetadata()
-	return r.Coordinator(Lease).Send(ctx, req)
+	return r.Coordinator(Urgent).Send(ctx, req)
 }
 
 // keepLease sends heartbeats until the test ends.
@@ -84,7 +84,7 @@ func (r *rig) keepLease() {
 func (r *rig) describe(timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(r.t.Context(), timeout)
 	defer cancel()
-	_, err := r.Coordinator(General).Request(ctx, &kmsg.DescribeGroupsRequest{Groups: []string{"g"}})
+	_, err := r.Coordinator(Normal).Request(ctx, &kmsg.DescribeGroupsRequest{Groups: []string{"g"}})
 	return err
 }
 
@@ -108,18 +108,18 @@ func TestImpatientCallersNeitherQueueRequestsNorReconnect(t *testing.T) {
 				time.Sleep(4 * time.Second)
 			}
 		})
-		conn := r.line(General, Broker{r.coordinatorID(), r.address(r.coordinatorID())}).conn()
+		conn := r.coordinatorPool().oldest().conn()
 		for range 38 {
 			if err := r.describe(100 * time.Millisecond); !errors.Is(err, context.DeadlineExceeded) {
 				t.Fatalf("got %v, want the caller's timeout", err)
 			}
 		}
 		began := time.Now()
-		if _, err := r.heartbeat(t.Context()); err != nil || time.Since(began) > 0 {
-			t.Errorf("a heartbeat returned %v after %s, want it to wait behind nothing", err, time.Since(began))
+		if _, err := r.heartbeat(t.Context()); err != nil || time.Since(began) > session/10 {
+			t.Errorf("a heartbeat returned %v after %s, want it to wait for at most a tenth of the session", err, time.Since(began))
 		}
 		time.Sleep(time.Second)
-		same := conn == r.line(General, Broker{r.coordinatorID(), r.address(r.coordinatorID())}).conn()
+		same := conn == r.coordinatorPool().oldest().conn()
 		if sent := r.link.Counts().Requests[kmsg.DescribeGroups] - 1; sent != 1 || !same {
 			t.Errorf("got %d requests, on the same connection: %t; want 1 and true", sent, same)
 		}
@@ -205,7 +205,7 @@ func TestAWorkingConnectionStaysOpenWhileNewOnesFail(t *testing.T) {
 			return cluster.Dial(ctx, network, address)
 		})), kgox.Settings{Group: "g", Session: time.Hour})
 		for began := time.Now(); time.Since(began) < clientLifetime+5*time.Minute; time.Sleep(20 * time.Second) {
-			if _, err := ch.Send(t.Context(), Lease, Broker{0, cluster.ListenAddrs()[0]}, &kmsg.ListGroupsRequest{}); err != nil {
+			if _, err := ch.Send(t.Context(), Urgent, Broker{0, cluster.ListenAddrs()[0]}, &kmsg.ListGroupsRequest{}); err != nil {
 				t.Fatalf("got %v after %s, want a response", err, time.Since(began))
 			}
 			full.Store(true)
@@ -369,10 +369,10 @@ func TestAnIdleConnectionClosesAndSendsNothing(t *testing.T) {
 		ch := For(cluster.NewClient(t, kgo.Dialer(link.Dial)), kgox.Settings{Group: "g", Session: time.Hour})
 		ch.watched.update(func(g *groupRequests) { g.statusAt = time.Now().Add(24 * time.Hour) }) // nothing to watch
 		for range 2 {
-			if _, err := ch.Send(t.Context(), General, to, &kmsg.ListGroupsRequest{}); err != nil {
+			if _, err := ch.Send(t.Context(), Normal, to, &kmsg.ListGroupsRequest{}); err != nil {
 				t.Fatal(err)
 			}
-			line := ch.line(General, to)
+			line := ch.pool(to).oldest()
 			conn := link.Conns()[len(link.Conns())-1]
 			if time.Sleep(2 * time.Minute); conn.Open() {
 				t.Error("the connection is open after two minutes, want it closed")

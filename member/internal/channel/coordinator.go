@@ -39,14 +39,14 @@ type roundTrip struct {
 // ErrUnavailable marks a request that was canceled while it was being retried.
 var ErrUnavailable = errors.New("the coordinator is unavailable")
 
-// A Route leads to the group's coordinator, over the connection of one purpose.
+// A Route leads to the group's coordinator.
 type Route struct {
-	Channel *Channel
-	Purpose Purpose
+	Channel  *Channel
+	Priority Priority
 }
 
-// Coordinator returns the route for a purpose.
-func (c *Channel) Coordinator(purpose Purpose) Route { return Route{c, purpose} }
+// Coordinator returns the route for a priority.
+func (c *Channel) Coordinator(priority Priority) Route { return Route{c, priority} }
 
 // Request is Send for kmsg.Requestor.
 func (r Route) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
@@ -89,6 +89,12 @@ func (r Route) Send(ctx context.Context, req kmsg.Request) (Response, error) {
 	}
 }
 
+// Renew is Send for a heartbeat that only renews a lease. It may return the response to an equal heartbeat that
+// was sent before the call.
+func (r Route) Renew(ctx context.Context, req *kmsg.HeartbeatRequest) (Response, error) {
+	return r.Channel.renewals.send(ctx, r, req)
+}
+
 var errMoved = errors.New("the group's coordinator has moved")
 
 // try sends req once. The channel is closed when there is another coordinator to try.
@@ -110,21 +116,25 @@ func (r Route) try(ctx context.Context, req kmsg.Request) (Response, <-chan stru
 		}
 	}
 
-	l := c.line(r.Purpose, to)
+	p := c.pool(to)
 	attempt, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(changed, func() { cancel(); l.interrupt() })()
+	defer context.AfterFunc(changed, func() {
+		cancel()
+		p.interrupt()
+	})()
 	c.update(func(co *coordinator) {
 		if co.pending++; co.pending == 1 {
 			co.pendingSince = time.Now()
 		}
 	})
-	resp, err := l.send(attempt, req)
+	resp, err := p.send(attempt, r.Priority, req)
 	c.update(func(co *coordinator) {
 		if co.pending--; err != nil || co.broker != to || coordinatorError(resp.Response) == kerr.NotCoordinator {
 			return
 		}
-		if co.heard = time.Now(); r.Purpose == Lease || r.Purpose == Term {
+		co.heard = time.Now()
+		if r.Priority == Urgent {
 			co.heartbeat = roundTrip{resp.Sent, time.Since(resp.Sent)}
 		}
 	})
@@ -137,7 +147,7 @@ func (r Route) try(ctx context.Context, req kmsg.Request) (Response, <-chan stru
 // Prepare opens the route's connection in the background, if the coordinator is known.
 func (r Route) Prepare() {
 	if to, _, _ := r.Channel.current(); to != (Broker{}) {
-		r.Channel.line(r.Purpose, to).prepare()
+		r.Channel.pool(to).prepare()
 	}
 }
 

@@ -2,11 +2,14 @@
 //
 // A broker serves the requests of a connection one at a time. On kgo's connections, our requests would
 // delay its heartbeats and each other, and a request that timed out would stay in the queue. A [Channel]
-// has one connection per broker and [Purpose], and guarantees that:
+// has one connection per broker, which it opens on demand. Heartbeats keep the coordinator's open, so a commit
+// needs no new login. It guarantees that:
 //
 //   - A connection has one request in flight. A request whose context is canceled before its turn is
 //     never sent.
-//   - Lease heartbeats wait behind no other request.
+//   - A broker gets [Normal] requests one at a time and in order.
+//   - [Urgent] requests go first. Once they have waited for a tenth of a session timeout, a second
+//     connection is opened. That stays until no request has taken so long for a session timeout.
 //   - A request without a response in a time that derives from the session timeout closes its connection.
 //     A caller that stops waiting does not, so a slow broker causes no reconnects.
 //   - Failures back off, and idle connections close after kgo.ConnIdleTimeout.

@@ -14,75 +14,32 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
-	"github.com/groupkit/groupkit/internal/sideclient"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // clientLifetime replaces a line's client before it refreshes its metadata, which kgo does at least hourly.
 const clientLifetime = 50 * time.Minute
 
-// A line is one connection to one broker. It is a kgo client whose only seed is that broker, so kgo does
-// the handshakes, negotiates versions, and closes the connection after a timeout or when it is idle.
+// A line is one connection to one broker, which is opened again when a request needs it.
 type line struct {
 	channel *Channel
 	broker  Broker
-	timeout time.Duration // of each step of the handshake, and of each request
+	ctx     context.Context // canceled by close, and with the member's client
+	close   context.CancelFunc
 
-	link    atomic.Pointer[link] // replaced with the turn held
-	failing atomic.Bool          // the last request got no response
-	used    atomic.Pointer[time.Time]
+	link atomic.Pointer[link] // replaced with inUse held
+	used atomic.Pointer[time.Time]
 
-	turn     xsync.Mutex // held until the response has arrived; guards the fields below
+	inUse    xsync.Mutex // held until the response has arrived; guards the fields below
 	failures int         // to connect, in a row
 	failure  error
 	retryAt  time.Time
 }
 
-// A link is a line's client, and the last connection that it dialed.
-type link struct {
-	*kgo.Client
-	conn atomic.Pointer[net.Conn]
-}
-
-func (k *link) connect() error { return kgox.Connect(k.Context(), k.SeedBrokers()[0], kmsg.Metadata) }
-
-// send sends req when it is its turn. If ctx is canceled after that, the request keeps the turn.
-func (l *line) send(ctx context.Context, req kmsg.Request) (Response, error) {
-	if !l.turn.LockContext(ctx) {
-		return Response{}, ctx.Err()
-	}
-	var resp Response
-	var err error
-	done, req := make(chan struct{}), own(req)
-	if !l.start(func() { resp, err = l.exchange(ctx, req) }, done) {
-		return Response{}, kgo.ErrClientClosed
-	}
-	select {
-	case <-done:
-		return resp, err
-	case <-ctx.Done():
-		return Response{}, ctx.Err()
-	}
-}
-
-// prepare connects in the background, unless the line is in use.
-func (l *line) prepare() {
-	if l.turn.TryLock() {
-		l.start(func() { _ = l.connect() }, make(chan struct{})) // the next request tries again
-	}
-}
-
-// start runs f on a goroutine, to which the caller passes the turn, and then closes done.
-func (l *line) start(f func(), done chan<- struct{}) bool {
-	started := l.channel.spawn(func() {
-		defer close(done)
-		defer l.turn.Unlock()
-		f()
-	})
-	if !started {
-		l.turn.Unlock()
-	}
-	return started
+func newLine(c *Channel, b Broker) *line {
+	l := &line{channel: c, broker: b}
+	l.ctx, l.close = context.WithCancel(c.client.Context())
+	return l
 }
 
 // own returns a copy of req, in which kgo may set the version while another line sends the original.
@@ -95,24 +52,36 @@ func own(req kmsg.Request) kmsg.Request {
 	return req
 }
 
-func (l *line) exchange(ctx context.Context, req kmsg.Request) (Response, error) {
+// errUnsent means that a request's context was canceled before it was written.
+var errUnsent = errors.New("the request was not sent")
+
+// exchange sends req, and waits for the response even if ctx is canceled meanwhile.
+func (l *line) exchange(ctx context.Context, priority Priority, req kmsg.Request) (Response, error) {
+	l.inUse.Lock()
+	defer l.inUse.Unlock()
 	for {
 		before := l.conn()
-		if err := l.connect(); err != nil {
-			l.failing.Store(true)
+		if err := l.connect(priority); err != nil {
 			return Response{}, err
 		}
 		if ctx.Err() != nil {
-			return Response{}, ctx.Err()
+			return Response{}, errUnsent
 		}
-		k, sent := l.link.Load(), time.Now()
-		resp, err := k.SeedBrokers()[0].Request(k.Context(), req)
-		l.failing.Store(err != nil)
+		sent := time.Now()
+		resp, err := l.link.Load().request(req)
 		// The broker or a proxy may have closed an old connection while it was idle.
-		if err == nil || l.conn() != before || !isClosed(err) || ctx.Err() != nil {
+		wasStale := err != nil && l.conn() == before && isClosed(err)
+		if !wasStale || ctx.Err() != nil {
 			return Response{resp, l.broker, sent}, err
 		}
 	}
+}
+
+// open connects without sending a request.
+func (l *line) open(priority Priority) error {
+	l.inUse.Lock()
+	defer l.inUse.Unlock()
+	return l.connect(priority)
 }
 
 func isClosed(err error) bool {
@@ -127,13 +96,14 @@ func (l *line) conn() *net.Conn {
 	return nil
 }
 
-// connect opens the connection, unless it is open or has failed too recently. The caller holds the turn.
-func (l *line) connect() error {
-	if l.used.Store(new(time.Now())); time.Now().Before(l.retryAt) {
+// connect opens the connection, unless it is open or has failed too recently. The caller holds inUse.
+func (l *line) connect(priority Priority) error {
+	l.used.Store(new(time.Now()))
+	if time.Now().Before(l.retryAt) {
 		return l.failure
 	}
 	if l.link.Load() == nil {
-		k, err := l.newLink()
+		k, err := newLink(l.channel, l.broker)
 		if err != nil {
 			return err
 		}
@@ -143,7 +113,8 @@ func (l *line) connect() error {
 		}
 		l.link.Store(k)
 	}
-	if l.failure = l.link.Load().connect(); l.failure == nil {
+	l.failure = l.link.Load().connect(priority)
+	if l.failure == nil {
 		l.failures = 0
 		return nil
 	}
@@ -152,48 +123,32 @@ func (l *line) connect() error {
 	return l.failure
 }
 
-func (l *line) newLink() (_ *link, err error) {
-	c, k := l.channel, new(link)
-	dial := kgox.DialerOf(c.client)
-	k.Client, err = sideclient.Dialing(c.client, func(ctx context.Context, network, address string) (net.Conn, error) {
-		ctx, cancel := context.WithTimeout(ctx, l.timeout)
-		defer cancel()
-		conn, err := dial(ctx, network, address)
-		if err == nil {
-			k.conn.Store(&conn)
-		}
-		return conn, err
-	}, kgo.WithContext(c.client.Context()), kgo.SeedBrokers(l.broker.Address), kgo.RequestTimeoutOverhead(l.timeout),
-		kgo.MetadataMaxAge(time.Hour), sideclient.BrokerHooks(c.client, l.broker.metadata(), c))
-	return k, err
-}
-
-// maintain closes k after clientLifetime, or with the member's client. If the line is in use, a replacement
+// maintain closes k after clientLifetime, or with the line. If the line is in use, a replacement
 // connects first, because new connections may fail while the open ones work.
 func (l *line) maintain(k *link) {
-	ctx := l.channel.client.Context()
 	for wait := clientLifetime; k != nil; {
 		var next *link
-		if xsync.Sleep(ctx, wait) && time.Since(*l.used.Load()) < time.Minute {
-			if next, _ = l.newLink(); next != nil && next.connect() != nil { // the options have worked before
-				next.Close()
+		if xsync.Sleep(l.ctx, wait) && time.Since(*l.used.Load()) < time.Minute {
+			next = openLink(l.channel, l.broker)
+			if next == nil {
 				wait = time.Minute
 				continue
 			}
 		}
-		if l.turn.LockContext(ctx) {
+		if l.inUse.LockContext(l.ctx) {
 			l.link.Store(next)
-			l.turn.Unlock()
+			l.inUse.Unlock()
 		}
 		k.Close()
-		k, wait = next, clientLifetime
+		k = next
+		wait = clientLifetime
 	}
 }
 
 // interrupt fails the request in flight, which closes the connection.
 func (l *line) interrupt() {
-	if conn := l.conn(); conn != nil {
-		kgox.Interrupt(*conn)
+	if k := l.link.Load(); k != nil {
+		k.interrupt()
 	}
 }
 

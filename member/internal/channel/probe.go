@@ -17,15 +17,16 @@ const probeTimeout = time.Second
 func (c *Channel) Probe(broker kgo.BrokerMetadata, confirm func() bool) {
 	b := brokerAt(broker.NodeID, broker.Host, broker.Port)
 	c.spawn(func() {
-		if c.hasDropped(b) && confirm() {
-			c.line(Cluster, b).interrupt()
+		l := c.pool(b).oldest()
+		if c.hasDropped(l) && confirm() {
+			l.interrupt()
 		}
 	})
 }
 
-// hasDropped reports whether the channel's open connection to b gets no response, although a later one does.
-func (c *Channel) hasDropped(b Broker) bool {
-	l, began := c.line(Cluster, b), time.Now()
+// hasDropped reports whether the open connection of l gets no response, although a later one does.
+func (c *Channel) hasDropped(l *line) bool {
+	began := time.Now()
 	old := l.conn()
 	silent := func() bool {
 		read, ok := kgox.LastRead(*old)
@@ -36,16 +37,30 @@ func (c *Channel) hasDropped(b Broker) bool {
 	}
 	ctx, cancel := context.WithTimeout(c.client.Context(), probeTimeout)
 	defer cancel()
-	_, _ = l.send(ctx, kgox.MetadataRequest()) // it stays in flight after the timeout
-	return silent() && c.accepts(b) && silent()
+	_, _ = c.Send(ctx, Normal, l.broker, kgox.MetadataRequest()) // it stays in flight after the timeout
+	return silent() && c.accepts(l.broker) && silent()
 }
 
 // accepts reports whether a new connection to b completes its handshake. The open ones may all be dropped.
 func (c *Channel) accepts(b Broker) bool {
-	k, err := c.newLine(Cluster, b).newLink()
-	if err != nil {
+	k := openLink(c, b)
+	if k == nil {
 		return false
 	}
-	defer k.Close()
-	return k.connect() == nil
+	k.Close()
+	return true
+}
+
+// Accepts reports whether a new connection to a broker completes its handshake and login before ctx is canceled.
+func (c *Channel) Accepts(ctx context.Context, broker kgo.BrokerMetadata) bool {
+	result := make(chan bool, 1)
+	if !c.spawn(func() { result <- c.accepts(brokerAt(broker.NodeID, broker.Host, broker.Port)) }) {
+		return false
+	}
+	select {
+	case accepted := <-result:
+		return accepted
+	case <-ctx.Done():
+		return false
+	}
 }

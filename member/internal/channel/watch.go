@@ -62,6 +62,9 @@ func (c *Channel) OnBrokerWrite(broker kgo.BrokerMetadata, key int16, _ int, _, 
 // OnBrokerE2E implements kgo.HookBrokerE2E.
 func (c *Channel) OnBrokerE2E(broker kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
 	c.watched.finished(broker.NodeID, kmsg.Key(key), e2e.Err())
+	if kmsg.Key(key) == kmsg.Metadata {
+		c.topics.invalidate()
+	}
 	if !c.cfg.Tapped && kgox.IsMembershipRequest(kmsg.Key(key)) {
 		c.Finished(kgox.GroupResponse{Failure: e2e.Err()})
 	}
@@ -82,10 +85,9 @@ func (c *Channel) Sending(broker kgo.BrokerMetadata, key kmsg.Key) {
 	if moved {
 		c.found(to, nil)
 	}
-	if moved || key == kmsg.JoinGroup || key == kmsg.SyncGroup {
-		for _, purpose := range c.cfg.Prepared {
-			c.Coordinator(purpose).Prepare()
-		}
+	awaitsAssignment := key == kmsg.SyncGroup || moved && key != kmsg.JoinGroup
+	if c.cfg.Leased && awaitsAssignment {
+		c.Coordinator(Urgent).Prepare()
 	}
 }
 
@@ -171,7 +173,7 @@ func (c *Channel) redirect(former Broker) {
 	ctx, cancel := context.WithTimeout(c.client.Context(), c.period)
 	defer cancel()
 	if !c.Connections.Refuses(former.Address) {
-		if _, err := c.Send(ctx, Lease, former, kgox.MetadataRequest()); err != nil {
+		if _, err := c.Send(ctx, Urgent, former, kgox.MetadataRequest()); err != nil {
 			// For long enough that kgo does not pick this broker for its own lookup.
 			c.Connections.Abandon(former.Address, 3*c.period)
 			// A retriable request that fails to dial clears kgo's cached coordinator. KIP-848 heartbeats are not retriable.

@@ -124,7 +124,7 @@ func (g *Group) joining(topics []string) {
 
 // elected starts a rebalance that this member leads.
 func (g *Group) elected(protocol groupmeta.Protocol) *planner.Rebalance {
-	g.channel.Load().Coordinator(channel.Term).Prepare()
+	g.channel.Load().Coordinator(channel.Urgent).Prepare()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	in := planner.Input{

@@ -81,7 +81,7 @@ func (g *Group) watchRevocationLocked(s syncResult, owned []assign.TopicPartitio
 	g.background.Go(func() {
 		for xsync.Sleep(g.ctx, settings.Heartbeat) && revoking() {
 			ctx, cancel := context.WithTimeout(g.ctx, settings.Session/3)
-			_, serverSide, err := request.ProbeGroup(ctx, g.channel.Load().Coordinator(channel.General))
+			_, serverSide, err := request.ProbeGroup(ctx, g.channel.Load().Coordinator(channel.Normal))
 			cancel()
 			if err == nil && serverSide != byBroker && revoking() {
 				g.cfg.Owner.CancelDrains(owned, errConverted)
@@ -128,7 +128,7 @@ func (g *Group) probeConversion() <-chan struct{} {
 func (g *Group) probeOnce(s kgox.Settings, probe int) bool {
 	ctx, cancel := context.WithTimeout(g.ctx, s.Session)
 	defer cancel()
-	_, is, err := request.ProbeGroup(ctx, g.channel.Load().Coordinator(channel.General))
+	_, is, err := request.ProbeGroup(ctx, g.channel.Load().Coordinator(channel.Normal))
 
 	g.mu.Lock()
 	was, stale := g.events.ServerSide(), probe != g.conversion.probe
@@ -176,7 +176,7 @@ func (g *Group) ensureLeader(foreign bool) {
 	g.background.Go(func() {
 		ctx, cancel := context.WithTimeout(g.ctx, s.Session)
 		defer cancel()
-		coordinator, serverSide, err := request.ProbeGroup(ctx, g.channel.Load().Coordinator(channel.General))
+		coordinator, serverSide, err := request.ProbeGroup(ctx, g.channel.Load().Coordinator(channel.Normal))
 		if err != nil || serverSide || !foreign && supportsSkipAssignment(ctx, g.channel.Load(), coordinator) {
 			return
 		}
@@ -194,7 +194,7 @@ func supportsSkipAssignment(ctx context.Context, ch *channel.Channel, broker cha
 			return false
 		}
 	}
-	resp, err := ch.Send(ctx, channel.General, broker, kmsg.NewPtrApiVersionsRequest())
+	resp, err := ch.Send(ctx, channel.Normal, broker, kmsg.NewPtrApiVersionsRequest())
 	if err != nil {
 		return true
 	}
@@ -241,7 +241,7 @@ func (g *Group) dropLeftovers(assigned map[string][]int32) bool {
 // coordinator rejects the requests.
 func (g *Group) mayBeLeftOver(ctx context.Context) bool {
 	var group *kmsg.DescribeGroupsResponseGroup
-	_, serverSide, err := request.ProbeGroup(ctx, g.channel.Load().Coordinator(channel.General))
+	_, serverSide, err := request.ProbeGroup(ctx, g.channel.Load().Coordinator(channel.Normal))
 	if err == nil && !serverSide {
 		group, err = request.DescribeGroup(ctx, g.channel.Load())
 	}

@@ -47,7 +47,7 @@ func (g *Group) installLocked(t *term) {
 }
 
 func (g *Group) heartbeatsLocked() lease.Classic {
-	return lease.Classic{Route: g.channel.Load().Coordinator(channel.Term), Settings: g.settings, Identity: g.client.GroupMetadata, Interpret: g.InterpretHeartbeat}
+	return lease.Classic{Route: g.channel.Load().Coordinator(channel.Urgent), Settings: g.settings, Identity: g.client.GroupMetadata, Interpret: g.InterpretHeartbeat}
 }
 
 // runTerm starts an installed term. If nothing delays it, the term has begun when runTerm returns, so

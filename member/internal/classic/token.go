@@ -81,7 +81,7 @@ func (g *Group) setToken(ctx context.Context, t *term, source lease.Classic, com
 	if !listed[self] {
 		return false
 	}
-	source.Route.Purpose = channel.General // the term's heartbeats wait behind nothing
+	source.Route.Priority = channel.Normal // the term's heartbeats go first
 	if _, result := source.Confirm(ctx, self); !lease.Accepted(result) {
 		return false
 	}

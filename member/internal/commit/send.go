@@ -74,7 +74,7 @@ func (c *Committer) send(ctx context.Context, parts []Partition, offsets map[Par
 		}
 
 		req, n := c.newRequest(as, parts, offsets)
-		resp, err := req.RequestWith(ctx, c.cfg.Channel.Coordinator(channel.General))
+		resp, err := req.RequestWith(ctx, c.cfg.Channel.Coordinator(channel.Normal))
 		if err != nil {
 			return err
 		}
@@ -97,7 +97,7 @@ func (c *Committer) withoutRecreated(parts []Partition) (_ []Partition, first er
 		id, own := p.ID(), p.Offsets().TopicID
 		now, known := latest[id.Topic]
 		if !known {
-			now = c.cfg.Channel.TopicID(id.Topic)
+			now = c.cfg.Channel.CachedTopicID(id.Topic)
 			latest[id.Topic] = now
 		}
 		if own == now || own == [16]byte{} || now == [16]byte{} {

@@ -176,7 +176,7 @@ func (c *Committer) rewriteMetadata(t *leadership.Term, owned func() (int32, []a
 	req.Group, req.Generation, req.MemberID, req.InstanceID = c.settings.Group, generation, member, c.settings.InstanceID()
 	req.Topics = append(req.Topics, topic)
 
-	resp, err := req.RequestWith(ctx, c.cfg.Channel.Coordinator(channel.General))
+	resp, err := req.RequestWith(ctx, c.cfg.Channel.Coordinator(channel.Normal))
 	if err == nil {
 		err = singleResult(resp)
 	}

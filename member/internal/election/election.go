@@ -74,7 +74,7 @@ type Election struct {
 // Start creates a client and joins the election in the background.
 func Start(cfg Config) (*Election, error) {
 	session := cfg.Settings.Session
-	ch := channel.New(channel.Config{Settings: cfg.Settings, Prepared: []channel.Purpose{channel.Lease}})
+	ch := channel.New(channel.Config{Settings: cfg.Settings, Leased: true})
 	client, err := kgo.NewClient(kgox.WrapDialer(slices.Concat([]kgo.Opt{
 		// Two attempts must fit into a session, in case a connection goes silent.
 		kgo.RequestTimeoutOverhead(max(session/3, 100*time.Millisecond)),

@@ -69,7 +69,7 @@ func (e *Election) keep(m *membership) {
 
 // heartbeats returns the heartbeat source of m.
 func (e *Election) heartbeats(m *membership) lease.Classic {
-	return lease.Classic{Route: e.channel.Coordinator(channel.Lease), Settings: e.cfg.Settings, Identity: e.identity, Interpret: func(generation int32, result error) error {
+	return lease.Classic{Route: e.channel.Coordinator(channel.Urgent), Settings: e.cfg.Settings, Identity: e.identity, Interpret: func(generation int32, result error) error {
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		switch {

@@ -56,15 +56,25 @@ func TestDroppedFetchIsRepeatedButNotASlowOne(t *testing.T) {
 func TestDroppedFetchAlsoReplacesIdleConnections(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
 		leader := r.useLeader()
-		if _, err := r.Send(t.Context(), channel.General, leader, kgox.MetadataRequest()); err != nil {
+		requests := map[string]func() error{
+			"kgo": func() error {
+				_, err := r.Client().Broker(int(leader.ID)).RetriableRequest(t.Context(), kgox.MetadataRequest())
+				return err
+			},
+			"the channel": func() error {
+				_, err := r.Send(t.Context(), channel.Normal, leader, kgox.MetadataRequest())
+				return err
+			},
+		}
+		if err := requests["kgo"](); err != nil {
 			t.Fatal(err)
 		}
 		r.dropAll(leader.Address)
 		time.Sleep(5 * time.Second)
-		for _, purpose := range []channel.Purpose{channel.General, channel.Cluster} {
+		for sender, request := range requests {
 			began := time.Now()
-			if _, err := r.Send(t.Context(), purpose, leader, kgox.MetadataRequest()); err != nil || time.Since(began) > time.Second {
-				t.Errorf("purpose %d: got %v after %s, want a response within a second", purpose, err, time.Since(began))
+			if err := request(); err != nil || time.Since(began) > time.Second {
+				t.Errorf("%s: got %v after %s, want a response within a second", sender, err, time.Since(began))
 			}
 		}
 	})
@@ -100,7 +110,7 @@ func (r *rig) address(broker int32) string { return r.cluster.ListenAddrs()[brok
 func (r *rig) useLeader() channel.Broker {
 	id := r.cluster.LeaderFor("t", 0)
 	leader := channel.Broker{ID: id, Address: r.address(id)}
-	if _, err := r.Send(r.t.Context(), channel.Cluster, leader, kgox.MetadataRequest()); err != nil {
+	if _, err := r.Send(r.t.Context(), channel.Normal, leader, kgox.MetadataRequest()); err != nil {
 		r.t.Fatal(err)
 	}
 	return leader

@@ -168,6 +168,10 @@ func (f *Fetcher) Facts(tp kgox.TopicPartition) blocked.Facts {
 	facts := f.cfg.Hook.facts()
 	facts.FetchErr = f.errors.Err(tp)
 	facts.LastFetch = f.errors.Last(tp)
+	leader, _, _ := f.cfg.Client.PartitionLeader(tp.Topic, tp.Partition)
+	if refused := f.cfg.Hook.refusal(leader); refused.At.After(facts.LastFetch.At) {
+		facts.LastFetch = refused
+	}
 	return facts
 }
 

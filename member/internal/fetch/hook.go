@@ -125,6 +125,16 @@ func (h *Hook) facts() blocked.Facts {
 	return blocked.Facts{LastWire: h.failure, Saturated: h.saturated}
 }
 
+// refusal returns the last connection that a broker refused, unless a fetch has succeeded since.
+func (h *Hook) refusal(node int32) blocked.Setback {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if b := h.brokers[node]; b != nil {
+		return b.refused
+	}
+	return blocked.Setback{}
+}
+
 // snapshot returns a copy of each broker's state.
 func (h *Hook) snapshot() map[int32]broker {
 	h.mu.Lock()

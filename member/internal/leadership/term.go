@@ -228,12 +228,12 @@ func (t *Term) Check(ctx context.Context) error {
 }
 
 // confirm sends a heartbeat that is canceled with ctx, the term or its lease. The user may call Check at any
-// rate, so it stays off the connection that renews the lease.
+// rate, so the heartbeats that renew the lease go first.
 func (t *Term) confirm(ctx context.Context) (sent time.Time, result error) {
 	ctx, cancel := context.WithTimeout(ctx, t.binding.Lease.Left(time.Now()))
 	defer cancel()
 	defer context.AfterFunc(t.ctx, cancel)()
 	source := t.binding.Source
-	source.Route.Purpose = channel.General
+	source.Route.Priority = channel.Normal
 	return source.Confirm(ctx, t.info.Member)
 }

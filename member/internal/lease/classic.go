@@ -29,9 +29,11 @@ type Classic struct {
 	Interpret func(generation int32, result error) error
 }
 
-// Heartbeat sends one heartbeat for the given member ID, and returns when it was sent.
+// Heartbeat sends one heartbeat for the given member ID, or shares an equal one in flight, and returns when it was sent.
 func (c Classic) Heartbeat(ctx context.Context, member string) (sent time.Time, result error) {
-	return c.send(ctx, member, c.Route.Send)
+	return c.send(ctx, member, func(ctx context.Context, req kmsg.Request) (channel.Response, error) {
+		return c.Route.Renew(ctx, req.(*kmsg.HeartbeatRequest))
+	})
 }
 
 // Confirm is Heartbeat for a member that may have been evicted. A coordinator that is loading the group
@@ -46,7 +48,7 @@ func (c Classic) Confirm(ctx context.Context, member string) (sent time.Time, re
 			return sent, err
 		}
 		var to sender = func(ctx context.Context, req kmsg.Request) (channel.Response, error) {
-			return c.Route.Channel.Send(ctx, c.Route.Purpose, loaded, req)
+			return c.Route.Channel.Send(ctx, c.Route.Priority, loaded, req)
 		}
 		if attempt < attempts { // a server that never checks generations must not block the member
 			to = c.proving(to)
@@ -114,7 +116,7 @@ func (c Classic) proving(to sender) sender {
 		}
 		stale := *req.(*kmsg.HeartbeatRequest)
 		stale.Generation = math.MaxInt32
-		proof, err := c.Route.Channel.Send(ctx, c.Route.Purpose, resp.From, &stale)
+		proof, err := c.Route.Channel.Send(ctx, c.Route.Priority, resp.From, &stale)
 		switch {
 		case err != nil:
 			return proof, err

@@ -53,7 +53,7 @@ func scriptedClassic(t *testing.T, responses, proofs []*kerr.Error) Classic {
 	})
 	settings := kgox.Settings{Group: "g", Instance: "i", Session: 10 * time.Second}
 	return Classic{
-		Route: channel.For(cluster.NewClient(t, kgo.RequestRetries(0)), settings).Coordinator(channel.Lease), Settings: settings,
+		Route: channel.For(cluster.NewClient(t, kgo.RequestRetries(0)), settings).Coordinator(channel.Urgent), Settings: settings,
 		Identity:  func() (string, int32) { return "m", 7 },
 		Interpret: func(_ int32, result error) error { return result },
 	}

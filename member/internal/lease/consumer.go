@@ -84,7 +84,7 @@ func (c *Consumer) Confirm(ctx context.Context, ch *channel.Channel) (sent time.
 	if sent.IsZero() {
 		return sent, errors.New("no heartbeat has succeeded yet")
 	}
-	resp, err := ch.Coordinator(channel.Lease).Request(ctx, request.MembershipProbe(ch.Settings().Group, id, math.MaxInt32))
+	resp, err := ch.Coordinator(channel.Urgent).Request(ctx, request.MembershipProbe(ch.Settings().Group, id, math.MaxInt32))
 	if err != nil {
 		return sent, err
 	}

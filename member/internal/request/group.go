@@ -58,7 +58,7 @@ func DescribeGroup(ctx context.Context, ch *channel.Channel) (*kmsg.DescribeGrou
 	group := ch.Settings().Group
 	req := kmsg.NewPtrDescribeGroupsRequest()
 	req.Groups = []string{group}
-	resp, err := req.RequestWith(ctx, ch.Coordinator(channel.General))
+	resp, err := req.RequestWith(ctx, ch.Coordinator(channel.Normal))
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +76,7 @@ func Leave(ctx context.Context, ch *channel.Channel, id string, reason *string) 
 	member := kmsg.NewLeaveGroupRequestMember()
 	member.MemberID, member.InstanceID, member.Reason = id, s.InstanceID(), reason
 	req.Members = append(req.Members, member)
-	resp, err := req.RequestWith(ctx, ch.Coordinator(channel.Lease))
+	resp, err := req.RequestWith(ctx, ch.Coordinator(channel.Urgent))
 	if err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func LeaveConsumerGroup(ctx context.Context, ch *channel.Channel, id string) err
 	s := ch.Settings()
 	req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	req.Group, req.MemberID, req.MemberEpoch, req.InstanceID = s.Group, id, -1, s.InstanceID()
-	resp, err := req.RequestWith(ctx, ch.Coordinator(channel.Lease))
+	resp, err := req.RequestWith(ctx, ch.Coordinator(channel.Urgent))
 	if err != nil {
 		return err
 	}

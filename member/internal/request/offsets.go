@@ -37,7 +37,7 @@ func Commits(ctx context.Context, ch *channel.Channel, parts []kgox.TopicPartiti
 	}
 	g.Group = group
 	req.Group, req.Groups = group, append(req.Groups, g)
-	resp, err := req.RequestWith(ctx, ch.Coordinator(channel.General))
+	resp, err := req.RequestWith(ctx, ch.Coordinator(channel.Normal))
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +104,7 @@ func Offsets(ctx context.Context, ch *channel.Channel, parts []kgox.TopicPartiti
 			}
 			req.Topics = append(req.Topics, topic)
 		}
-		resp, err := ch.Send(ctx, channel.Cluster, leader, req)
+		resp, err := ch.Send(ctx, channel.Normal, leader, req)
 		if err != nil {
 			return parts
 		}
@@ -171,7 +171,7 @@ func EndOfEpoch(ctx context.Context, ch *channel.Channel, tp kgox.TopicPartition
 	req.ReplicaID, req.Topics = -1, append(req.Topics, topic)
 	end = -1
 	atLeaders(ctx, ch, []kgox.TopicPartition{tp}, 1, func(leader channel.Broker, parts []kgox.TopicPartition) (again []kgox.TopicPartition) {
-		resp, err := ch.Send(ctx, channel.Cluster, leader, req)
+		resp, err := ch.Send(ctx, channel.Normal, leader, req)
 		if err != nil {
 			return parts
 		}

@@ -19,7 +19,7 @@ func (s *Session) heartbeat(ctx context.Context, suspended error) (sent time.Tim
 	if s.usesKIP848.Load() {
 		return s.heartbeats.Confirm(ctx, s.cfg.Channel)
 	}
-	source := lease.Classic{Route: s.cfg.Channel.Coordinator(channel.Lease), Settings: s.settings, Identity: s.client.GroupMetadata, Interpret: s.interpret}
+	source := lease.Classic{Route: s.cfg.Channel.Coordinator(channel.Urgent), Settings: s.settings, Identity: s.client.GroupMetadata, Interpret: s.interpret}
 	id, _ := s.client.GroupMetadata()
 	if suspended == nil {
 		return source.Heartbeat(ctx, id)

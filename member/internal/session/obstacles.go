@@ -86,7 +86,7 @@ func (s *Session) CheckTopics(ctx context.Context, topics ...string) error {
 		if dialErr := s.dialErr.Load(); dialErr != nil {
 			err = *dialErr // more useful than the timeout of the retries
 		}
-		return fmt.Errorf("no broker responds; check the seed brokers, TLS and SASL in Config.Client, and the network latency: %w", err)
+		return fmt.Errorf("no broker responds; check the seed brokers, TLS and SASL in Config.Client, and the network latency: %w", kgox.ExplainRefusal(err))
 	}
 	var errs []error
 	for _, topic := range resp.Topics {

@@ -258,7 +258,7 @@ func (s *Session) CheckSync() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), s.settings.Session/2)
 	defer cancel()
-	if _, serverSide, err := request.ProbeGroup(ctx, s.cfg.Channel.Coordinator(channel.General)); err == nil && !serverSide {
+	if _, serverSide, err := request.ProbeGroup(ctx, s.cfg.Channel.Coordinator(channel.Normal)); err == nil && !serverSide {
 		return nil
 	}
 	s.keeper.Suspend(l, fmt.Errorf("%w: %w", lease.ErrLost, lease.ErrReadmitted))

@@ -1,0 +1,53 @@
+package kgox
+
+import (
+	"errors"
+	"syscall"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const (
+	// Kafka enforces a connection limit by closing new connections, so a client cannot be sure of the cause.
+	limitAdvice = "the broker closed a new connection, as it does at a connection limit; check max.connections.per.ip, or the service's quota"
+	loginAdvice = "the broker refused the login; check whether the credentials were rotated or have expired"
+)
+
+// A refusalError is the failure of a new connection, with its likely cause.
+type refusalError struct {
+	advice string
+	err    error
+}
+
+func (e *refusalError) Error() string { return e.advice + ": " + e.err.Error() }
+func (e *refusalError) Unwrap() error { return e.err }
+
+// ExplainRefusal adds the likely cause to the error of a refused login, or of a connection that the broker closed
+// at once. It returns other errors unchanged.
+func ExplainRefusal(err error) error {
+	_, closed := errors.AsType[*kgo.ErrFirstReadEOF](err)
+	switch {
+	case IsRefusal(err):
+		return err
+	case errors.Is(err, kerr.SaslAuthenticationFailed):
+		return &refusalError{loginAdvice, err}
+	case closed:
+		return &refusalError{limitAdvice + ", unless TLS or SASL is misconfigured", err}
+	}
+	return err
+}
+
+// IsRefusal reports whether err names a refused login or a connection limit.
+func IsRefusal(err error) bool {
+	_, is := errors.AsType[*refusalError](err)
+	return is
+}
+
+// explainUnanswered names connection limits if err ended a connection on which the broker had sent nothing.
+func explainUnanswered(err error) error {
+	if errors.Is(err, errPeerClosed) || errors.Is(err, syscall.ECONNRESET) {
+		return &refusalError{limitAdvice, err}
+	}
+	return err
+}
