@@ -82,9 +82,8 @@ func (o OffsetParts) Resolve(log Log, timed int64) (offset int64, known bool) {
 	return 0, false // kgo.Offset.AtCommitted
 }
 
-// RestartFetches makes kgo cancel its fetches and send new ones, unless starts is empty. The partitions must not
-// have delivered a record since they started at these offsets, and kgo no longer checks them for truncation. No
-// poll may be in flight.
+// RestartFetches makes kgo cancel its fetches and send new ones, unless starts is empty. Each offset must be the
+// next that its partition would deliver, and kgo skips a pending check for truncation. No poll may be in flight.
 func RestartFetches(client *kgo.Client, starts map[TopicPartition]kgo.EpochOffset) {
 	offsets := make(map[string]map[int32]kgo.EpochOffset)
 	for tp, start := range starts {

@@ -17,11 +17,14 @@ type Cursor struct {
 	trimmedAt *kgo.EpochOffset // the first record that was dropped, until kgo is rewound to it
 	rewound   bool             // kgo was rewound, and no record has arrived since
 	expected  int64            // the next offset to be polled
+	resumeAt  kgo.EpochOffset  // after the last polled record, or the last trim; outdated unless it is at expected
 	highest   int64            // the last known high watermark
 }
 
 // NewCursor returns the cursor of a partition whose offsets are unknown.
-func NewCursor() Cursor { return Cursor{expected: -1, highest: -1} }
+func NewCursor() Cursor {
+	return Cursor{expected: -1, highest: -1, resumeAt: kgo.EpochOffset{Epoch: -1, Offset: -1}}
+}
 
 // Next returns the next offset to be polled.
 func (c *Cursor) Next() int64 { return c.expected }
@@ -68,6 +71,7 @@ func (c *Cursor) MoveTo(offset int64, stopped bool) {
 // Trim notes that the records from next on were dropped.
 func (c *Cursor) Trim(next kgo.EpochOffset) {
 	c.trimmedAt = &next
+	c.resumeAt = next
 	c.expected = next.Offset
 }
 
@@ -99,6 +103,19 @@ func (c *Cursor) rewindInPlace() bool {
 	return true
 }
 
+// restart returns the offset that the caller must set to restart kgo's fetches without moving the partition. ok is
+// false if that could cancel kgo's check for truncation after a leader change.
+func (c *Cursor) restart(leaderEpoch int32) (at kgo.EpochOffset, ok bool) {
+	if c.resumeAt.Offset != c.expected { // after a seek
+		return kgo.EpochOffset{Epoch: -1, Offset: c.expected}, true
+	}
+	if c.resumeAt.Epoch >= 0 && c.resumeAt.Epoch != leaderEpoch {
+		return at, false
+	}
+	c.rewound = true
+	return c.resumeAt, true
+}
+
 // SkipTo continues at next, which may be unknown, after the log was emptied.
 func (c *Cursor) SkipTo(next int64) {
 	c.expected = next
@@ -124,7 +141,9 @@ func (c *Cursor) Follow(polled *kgo.FetchPartition) (gap start.Gap, found bool) 
 	first := polled.Records[0].Offset
 	rewound := c.rewound
 	c.rewound = false
-	c.expected = polled.Records[len(polled.Records)-1].Offset + 1
+	last := polled.Records[len(polled.Records)-1]
+	c.expected = last.Offset + 1
+	c.resumeAt = kgo.EpochOffset{Epoch: last.LeaderEpoch, Offset: c.expected}
 	if first < from && polled.HighWatermark < from {
 		return start.Gap{From: polled.HighWatermark, Records: from - polled.HighWatermark, Next: first}, true
 	}

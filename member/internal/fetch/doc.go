@@ -11,10 +11,11 @@
 // from all brokers, so apart from a seek it happens in only two cases:
 //
 //   - A rewind fetches trimmed records again, once every broker had time to complete a fetch.
-//   - A wake-up ends a fetch that delays a newly assigned partition, if reconnecting is faster.
+//   - A wake-up ends a fetch that delays a newly assigned or resumed partition, if reconnecting is faster
+//     and the broker accepts new connections.
 //
 // One [Hook] keeps the state of each broker. Rewinds, wake-ups and the check for dropped connections read it.
 //
-// Locks are taken in this order: the poll gate, error recovery, the Fetcher, a partition. None is held during
-// an event. The locks of the [Hook] are taken last.
+// Locks are taken in this order: the poll gate, error recovery, the Fetcher or its resumptions, a partition. None
+// is held during an event. The locks of the [Hook] are taken last.
 package fetch

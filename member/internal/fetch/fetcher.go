@@ -62,9 +62,10 @@ type Config struct {
 
 // A Fetcher controls which partitions kgo fetches, and from where. It is safe for concurrent use.
 type Fetcher struct {
-	cfg    Config
-	polls  pollGate
-	errors errorLog
+	cfg         Config
+	polls       pollGate
+	errors      errorLog
+	resumptions *resumptions
 
 	rewinds     chan struct{}   // capacity 1: a trimmed partition has room again
 	renewals    chan struct{}   // capacity 1: the fetch sessions have outdated limits
@@ -80,6 +81,7 @@ func New(cfg Config) *Fetcher {
 	cfg.Channel.Periodically(func() { repeatDropped(cfg.Hook, cfg.Channel) })
 	return &Fetcher{
 		cfg:         cfg,
+		resumptions: newResumptions(cfg.Client, cfg.Hook),
 		rewinds:     make(chan struct{}, 1),
 		renewals:    make(chan struct{}, 1),
 		assignments: make(chan assignment, 1),
@@ -119,9 +121,13 @@ func (f *Fetcher) Pause(p Partition) {
 
 // Resume fetches partitions again, unless their cursors are paused. A trimmed partition is rewound first.
 func (f *Fetcher) Resume(parts ...Partition) {
+	f.resumptions.add(f.unpause(parts...))
+}
+
+// unpause is Resume for a caller that restarts kgo's fetches itself. It returns the partitions that kgo may fetch.
+func (f *Fetcher) unpause(parts ...Partition) (resumed []Partition) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	var resumed []Partition
 	for _, p := range parts {
 		cursor, _ := snapshot(p)
 		switch {
@@ -135,6 +141,7 @@ func (f *Fetcher) Resume(parts ...Partition) {
 	if len(resumed) > 0 {
 		f.cfg.Client.ResumeFetchPartitions(byTopic(resumed...))
 	}
+	return resumed
 }
 
 // Seek calls move between two polls, to drop the partition's queue and move its cursor. If that returns true,
@@ -145,7 +152,7 @@ func (f *Fetcher) Seek(p Partition, offset int64, move func(offset int64) bool) 
 		if !moved {
 			return
 		}
-		f.Resume(p) // first, or kgo's next fetch may lack the partition
+		f.unpause(p) // first, or kgo's next fetch may lack the partition
 		tp := p.ID()
 		f.cfg.Client.SetOffsets(map[string]map[int32]kgo.EpochOffset{tp.Topic: {tp.Partition: {Epoch: -1, Offset: offset}}})
 	})

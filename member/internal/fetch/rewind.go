@@ -11,7 +11,8 @@ import (
 const rewindInterval = time.Second
 
 // rewindTrimmed rewinds the trimmed partitions whenever one of them has room again. Any rewind also starts
-// new fetch sessions, which kgo has no other call for.
+// new fetch sessions, which kgo has no other call for. It also wakes resumed partitions, because the same limits
+// apply to everything that cancels fetches repeatedly.
 func (f *Fetcher) rewindTrimmed(halted <-chan struct{}) {
 	for {
 		renew := false
@@ -19,6 +20,11 @@ func (f *Fetcher) rewindTrimmed(halted <-chan struct{}) {
 		case <-f.rewinds:
 		case <-f.renewals:
 			renew = true
+		case <-f.resumptions.pending:
+			if !f.wakeResumed(halted) {
+				return
+			}
+			continue
 		case <-halted:
 			return
 		}
@@ -61,7 +67,7 @@ func (f *Fetcher) rewind(renew bool) {
 	if len(trimmed) == 0 {
 		return
 	}
-	f.Resume(trimmed...) // first, or kgo's next fetch may lack them
+	f.unpause(trimmed...) // first, or kgo's next fetch may lack them
 	f.cfg.Hook.resetHolds()
 	f.cfg.Client.SetOffsets(offsets)
 }

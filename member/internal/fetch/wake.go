@@ -1,14 +1,16 @@
 package fetch
 
 import (
+	"context"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
-// kgo adds a new partition only to its next fetch, and the broker may hold the current one for kgo.FetchMaxWait.
+// kgo adds a new or resumed partition only to its next fetch, and the broker may hold the current one for kgo.FetchMaxWait.
 // The member cancels such a fetch, if reconnecting is clearly faster.
 
 const (
@@ -68,20 +70,26 @@ func (f *Fetcher) wakeAssigned(halted <-chan struct{}) {
 }
 
 func (f *Fetcher) restartIfDelayed(a *assignment) {
-	if f.delayed(a) == nil { // so that no poll is interrupted in vain
+	ready, leader := f.delayed(a)
+	if ready == nil { // so that no poll is interrupted in vain
+		return
+	}
+	if !f.canReconnect(leader) {
+		a.starts = nil
 		return
 	}
 	f.polls.between(func() {
-		if ready := f.delayed(a); ready != nil {
+		if ready, _ := f.delayed(a); ready != nil {
 			a.at = time.Now() // later fetches have the partitions
 			kgox.RestartFetches(f.cfg.Client, ready)
 		}
 	})
 }
 
-// delayed returns the partitions that kgo can fetch at once, or nil if none of them waits for a parked fetch.
-func (f *Fetcher) delayed(a *assignment) map[kgox.TopicPartition]kgo.EpochOffset {
-	ready := make(map[kgox.TopicPartition]kgo.EpochOffset)
+// delayed returns the partitions that kgo can fetch at once, and a leader that holds a fetch without them. It
+// returns nil if there is no such leader.
+func (f *Fetcher) delayed(a *assignment) (ready map[kgox.TopicPartition]kgo.EpochOffset, parked broker) {
+	ready = make(map[kgox.TopicPartition]kgo.EpochOffset)
 	brokers := f.cfg.Hook.snapshot()
 	waits := false
 	for p, start := range a.starts {
@@ -92,16 +100,65 @@ func (f *Fetcher) delayed(a *assignment) map[kgox.TopicPartition]kgo.EpochOffset
 			continue
 		}
 		ready[tp] = start
-		waits = waits || worthCanceling(brokers, leader, a.at, f.cfg.Hook.maxWait)
+		if !waits && worthCanceling(brokers, leader, a.at, f.cfg.Hook.maxWait) {
+			waits = true
+			parked = brokers[leader]
+		}
 	}
 	if !waits {
-		return nil
+		return nil, parked
 	}
-	return ready
+	return ready, parked
 }
 
 // awaitsFirstRecord reports whether kgo is still at the offset where the partition started.
 func awaitsFirstRecord(p Partition, offset int64) bool {
 	cursor, state := snapshot(p)
 	return state.Open && state.AtStart && cursor.IsFollowing() && cursor.Next() == offset
+}
+
+// canReconnect tests a new connection to a broker. Canceling a fetch closes its connection, which may be
+// irreplaceable after the credentials were rotated, or at a connection limit.
+func (f *Fetcher) canReconnect(b broker) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), toleratedWait)
+	defer cancel()
+	return f.cfg.Channel.Accepts(ctx, b.metadata)
+}
+
+// wakeResumed cancels the fetches that resumed partitions wait for. It returns false if halted is closed.
+func (f *Fetcher) wakeResumed(halted <-chan struct{}) bool {
+	if !sleep(wakeDelay, halted) {
+		return false
+	}
+	starved, leader := f.resumptions.starved()
+	if len(starved) == 0 {
+		return true
+	}
+	if f.cfg.Hook.rewindDelay() > 0 {
+		xsync.Signal(f.resumptions.pending)
+		return true
+	}
+	if f.canReconnect(leader) {
+		f.polls.between(f.restartStarved)
+	}
+	return sleep(toleratedWait, halted)
+}
+
+func (f *Fetcher) restartStarved() {
+	starved, _ := f.resumptions.starved()
+	offsets := make(map[kgox.TopicPartition]kgo.EpochOffset)
+	for _, p := range starved {
+		tp := p.ID()
+		_, epoch, _ := f.cfg.Client.PartitionLeader(tp.Topic, tp.Partition)
+		p.WithCursor(func(c *Cursor, _ State) {
+			if at, ok := c.restart(epoch); ok {
+				offsets[tp] = at
+			}
+		})
+	}
+	if len(offsets) > 0 {
+		f.resumptions.clear()
+		f.cfg.Hook.resetHolds()
+		kgox.RestartFetches(f.cfg.Client, offsets)
+	}
 }

@@ -2,6 +2,7 @@ package fetch_test
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -100,6 +101,57 @@ func TestNoRecordWaitsForAParkedFetch(t *testing.T) {
 				time.Sleep(10 * parked)
 				if fetches.Load() > 10 {
 					t.Errorf("the idle member sent %d fetches in ten fetch waits, want 10", fetches.Load())
+				}
+			})
+		})
+	}
+}
+
+// Partition 0 is not fetched for a while, and the broker holds the fetch of the idle partition 1.
+func TestWakeAfterAPartitionWasNotFetched(t *testing.T) {
+	const records = 20
+	for name, c := range map[string]struct {
+		stops bool // OnFailure stops the partition; otherwise it is paused until its queue is full
+		seek  int64
+	}{
+		"Resume of a stopped partition": {stops: true},
+		"Resume with a full queue":      {},
+		"Seek while stopped":            {stops: true, seek: 5},
+		"Seek with a full queue":        {seek: 5},
+	} {
+		t.Run(name, func(t *testing.T) {
+			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+				kafka.CreateTopic("t", 2)
+				var broken atomic.Bool
+				broken.Store(c.stops)
+				m := kafka.Start(member.Config{
+					Group: "g", Topics: []string{"t"}, BufferBytes: 1 << 20, Attempts: 1, Client: []kgo.Opt{kgo.FetchMaxWait(20 * time.Second)},
+					OnFailure: func(context.Context, member.Failure) member.Decision { return member.StopPartition },
+				}, func(context.Context, []*kgo.Record) error {
+					if broken.Load() {
+						return errors.New("the database is down")
+					}
+					return nil
+				})
+				time.Sleep(5 * time.Second)
+				if !c.stops {
+					m.Pause("t", 0)
+				}
+				for range records {
+					kafka.ProduceRecords(&kgo.Record{Topic: "t", Value: make([]byte, 60<<10)})
+					time.Sleep(100 * time.Millisecond)
+				}
+				if c.seek > 0 {
+					if err := m.Seek("t", 0, c.seek); err != nil {
+						t.Fatal(err)
+					}
+					time.Sleep(time.Second)
+				}
+				broken.Store(false)
+				m.Resume("t", 0)
+				time.Sleep(2 * time.Second)
+				if got, want := len(m.Handled()), records-int(c.seek); got != want {
+					t.Errorf("got %d records 2s after Resume, want %d", got, want)
 				}
 			})
 		})
