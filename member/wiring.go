@@ -32,7 +32,13 @@ import (
 // New creates a member and its kgo client, which starts joining the group
 // immediately. Call Run or RunUntil to consume. Close the member even if it
 // never ran. If cfg is invalid, the error lists all problems.
+//
+// New also returns an error if the program's version of franz-go has changed in
+// a way that could lose records. That error names the version to use.
 func New(cfg Config) (*Member, error) {
+	if err := kgox.Check(); err != nil {
+		return nil, err
+	}
 	problems, unmeasured := cfg.check(), cfg.unmeasuredAssignor()
 	cfg = cfg.withDefaults()
 	if cfg.GroupProtocol == ClassicProtocol {

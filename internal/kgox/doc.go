@@ -6,6 +6,9 @@
 // silently. That includes the order and timing of kgo's callbacks and fetches,
 // which packages classic and consume observe through documented calls.
 //
+// Users choose the version of franz-go, so [Check] also tests at run time what would
+// otherwise lose records without an error.
+//
 // The package provides:
 //
 //   - Options: the name and value of a kgo.Opt, a client's group [Settings], and

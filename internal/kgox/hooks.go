@@ -3,6 +3,7 @@ package kgox
 import (
 	"net"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -10,9 +11,12 @@ import (
 
 // UnwrapForHooks returns the user's options with connection hooks that get the connection that the
 // user's dialer returned, such as a *tls.Conn, instead of this package's wrapper. Other hooks are
-// unchanged, and all keep their order.
+// unchanged, and all keep their order. If this version of kgo does not allow that, hooks get the wrapper.
 func UnwrapForHooks(opts []kgo.Opt) []kgo.Opt {
 	opts = slices.Clone(opts)
+	if !canTakeHooks() {
+		return opts
+	}
 	for i, opt := range opts {
 		if OptionName(opt) != "WithHooks" {
 			continue
@@ -34,14 +38,30 @@ func UnwrapForHooks(opts []kgo.Opt) []kgo.Opt {
 
 // A hookTaker, as a client's first hook, takes the other hooks out of the client before kgo calls
 // them. With ValueOf, plugins would register their metrics for a client that is thrown away.
-type hookTaker struct{ hooks []kgo.Hook }
+type hookTaker struct {
+	hooks  []kgo.Hook
+	called bool
+}
 
 // OnNewClient implements kgo.HookNewClient.
 func (t *hookTaker) OnNewClient(client *kgo.Client) {
-	others := Value[[]kgo.Hook](client, kgo.WithHooks)[1:] // the client's own slice
-	t.hooks = slices.Clone(others)
-	clear(others)
+	t.called = true
+	if all := Value[[]kgo.Hook](client, kgo.WithHooks); len(all) > 0 { // the client's own slice
+		t.hooks = slices.Clone(all[1:])
+		clear(all[1:])
+	}
 }
+
+// canTakeHooks reports whether a hookTaker works with this version of kgo.
+var canTakeHooks = sync.OnceValue(func() bool {
+	var taker, taken hookTaker
+	client, err := offlineClient(kgo.WithHooks(&taker, &taken))
+	if err != nil {
+		return false
+	}
+	client.Close()
+	return len(taker.hooks) == 1 && !taken.called
+})
 
 // unwrapping returns the hooks that replace hook. A connection hook becomes one adapter for each of its
 // interfaces, because a single adapter with all methods would make kgo call it for every record.

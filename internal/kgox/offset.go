@@ -38,7 +38,7 @@ type OffsetParts struct {
 	NoReset bool // as a reset offset, it causes an error instead of a reset
 }
 
-// PartsOf takes an offset apart. kgo reveals the numbers only as JSON, and the flags only by comparison.
+// PartsOf takes an offset apart. kgo reveals Relative and Lookback only as JSON, and the flags only by comparison.
 func PartsOf(o kgo.Offset) (parts OffsetParts) {
 	text, err := o.MarshalJSON()
 	if err == nil {
@@ -47,6 +47,7 @@ func PartsOf(o kgo.Offset) (parts OffsetParts) {
 	if err != nil {
 		return OffsetParts{At: AtStart}
 	}
+	parts.At = o.EpochOffset().Offset
 	timed := kgo.NoResetOffset().AfterMilli(parts.At)
 	parts.ByTime = o == kgo.NewOffset().AfterMilli(parts.At) || o == timed
 	parts.NoReset = o == timed || o == kgo.NoResetOffset().At(parts.At).Relative(parts.Relative)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // These are kgo's defaults.
@@ -50,9 +51,20 @@ func (s Settings) InstanceID() *string {
 }
 
 // Value returns the value that client has for an option function, such as kgo.Rack.
-func Value[T any](client *kgo.Client, option any) T {
-	v, _ := client.OptValue(option).(T)
-	return v
+func Value[T any](client *kgo.Client, option any) T { return as[T](client.OptValue(option)) }
+
+// as returns value as a T, or zero. kgo does not promise the types of its values, so as also accepts another
+// name for the same type.
+func as[T any](value any) T {
+	result, ok := value.(T)
+	if ok {
+		return result
+	}
+	v, want := reflect.ValueOf(value), reflect.TypeFor[T]()
+	if v.Kind() == want.Kind() && v.CanConvert(want) {
+		return v.Convert(want).Interface().(T)
+	}
+	return result
 }
 
 // ValueOf returns the argument that opt was created with. Only a client reveals it, so ValueOf
@@ -96,6 +108,28 @@ func Find(opts []kgo.Opt, name string) kgo.Opt {
 	return nil
 }
 
+type (
+	offsetMap   = map[string]map[int32]kgo.Offset
+	adjustFunc  = func(context.Context, offsetMap) (offsetMap, error)
+	fetchedFunc = func(context.Context, *kgo.Client, *kmsg.OffsetFetchResponse) error
+)
+
+// AdjustOffsetsIn returns the function of kgo.AdjustFetchOffsetsFn in opts, or nil.
+func AdjustOffsetsIn(opts []kgo.Opt) adjustFunc {
+	if opt := Find(opts, "AdjustFetchOffsetsFn"); opt != nil {
+		return ValueOf[adjustFunc](opt, kgo.AdjustFetchOffsetsFn)
+	}
+	return nil
+}
+
+// OffsetsFetchedIn returns the function of kgo.OnOffsetsFetched in opts, or nil.
+func OffsetsFetchedIn(opts []kgo.Opt) fetchedFunc {
+	if opt := Find(opts, "OnOffsetsFetched"); opt != nil {
+		return ValueOf[fetchedFunc](opt, kgo.OnOffsetsFetched)
+	}
+	return nil
+}
+
 // WithCancel returns opts with a client context that cancel cancels. It derives from the context
 // in opts, if there is one.
 func WithCancel(opts []kgo.Opt) (_ []kgo.Opt, cancel context.CancelFunc) {
@@ -120,7 +154,10 @@ const (
 	ReadCommitted   Isolation = 1
 )
 
-// IsolationOf returns the level at which client fetches. kgo returns it as the wire value.
+// IsolationOf returns the level at which client fetches. kgo returns it as the wire value, or as it was set.
 func IsolationOf(client *kgo.Client) Isolation {
+	if client.OptValue(kgo.FetchIsolationLevel) == kgo.ReadCommitted() {
+		return ReadCommitted
+	}
 	return Isolation(Value[int8](client, kgo.FetchIsolationLevel))
 }

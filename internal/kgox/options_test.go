@@ -64,7 +64,7 @@ func options() map[string]option {
 	group, versions := kgo.ConsumerGroup("g"), kversion.V2_8_0()
 	ctx, at := context.WithValue(context.Background(), marker{}, 1), kgo.NewOffset().At(7)
 	return map[string]option{
-		"AdjustFetchOffsetsFn": satisfies(kgo.AdjustFetchOffsetsFn(func(context.Context, offsets) (offsets, error) { return nil, errMarker }), "consume.OffsetsFunc",
+		"AdjustFetchOffsetsFn": satisfies(kgo.AdjustFetchOffsetsFn(func(context.Context, offsets) (offsets, error) { return nil, errMarker }), "adjustFunc",
 			func(f offsetsFn) bool { _, err := f(ctx, nil); return err == errMarker }),
 		"AllowAutoTopicCreation":    is(kgo.AllowAutoTopicCreation(), "bool", true),
 		"AlwaysRetryEOF":            is(kgo.AlwaysRetryEOF(), "bool", true),
@@ -85,6 +85,7 @@ func options() map[string]option {
 		"FetchIsolationLevel":       is(kgo.FetchIsolationLevel(kgo.ReadCommitted()), "int8", int8(1)),
 		"FetchMaxBytes":             is(kgo.FetchMaxBytes(7<<20), "int32", int32(7<<20)),
 		"FetchMaxPartitionBytes":    is(kgo.FetchMaxPartitionBytes(7<<20), "int32", int32(7<<20)),
+		"ProducerLinger":            is(kgo.ProducerLinger(d), "time.Duration", d),
 		"FetchMaxWait":              is(kgo.FetchMaxWait(d), "time.Duration", d),
 		"GroupProtocol":             is(kgo.GroupProtocol("p"), "string", "p"),
 		"HeartbeatInterval":         is(kgo.HeartbeatInterval(d), "time.Duration", d),
@@ -98,7 +99,7 @@ func options() map[string]option {
 		"RebalanceTimeout":          is(kgo.RebalanceTimeout(d), "time.Duration", d),
 		"SeedBrokers":               is(kgo.SeedBrokers("127.0.0.1:1"), "[]string", []string{"127.0.0.1:1"}),
 		"ServerSideBalancer":        is(kgo.ServerSideBalancer(), "bool", true, group),
-		"OnOffsetsFetched": satisfies(kgo.OnOffsetsFetched(func(context.Context, *kgo.Client, *kmsg.OffsetFetchResponse) error { return errMarker }), "consume.FetchedFunc",
+		"OnOffsetsFetched": satisfies(kgo.OnOffsetsFetched(func(context.Context, *kgo.Client, *kmsg.OffsetFetchResponse) error { return errMarker }), "fetchedFunc",
 			func(f func(context.Context, *kgo.Client, *kmsg.OffsetFetchResponse) error) bool {
 				return f(ctx, nil, nil) == errMarker
 			}),

@@ -13,7 +13,7 @@ import (
 // ProduceHooks returns an option that forwards to the client's produce hooks. Other hooks are
 // omitted, because plugins register and unregister metrics when a client opens and closes.
 func ProduceHooks(client *kgo.Client) kgo.Opt {
-	hooks, _ := client.OptValue(kgo.WithHooks).([]kgo.Hook)
+	hooks := kgox.Value[[]kgo.Hook](client, kgo.WithHooks)
 	return kgo.WithHooks(&produceHooks{hooks})
 }
 
@@ -46,7 +46,7 @@ func (p *produceHooks) OnProduceBatchWritten(broker kgo.BrokerMetadata, topic st
 // BrokerHooks returns an option that forwards to the client's connection and request hooks, except one.
 // It is for a side client whose only seed is the given broker.
 func BrokerHooks(client *kgo.Client, broker kgo.BrokerMetadata, except kgo.Hook) kgo.Opt {
-	hooks, _ := client.OptValue(kgo.WithHooks).([]kgo.Hook)
+	hooks := kgox.Value[[]kgo.Hook](client, kgo.WithHooks)
 	return kgo.WithHooks(&brokerHooks{slices.DeleteFunc(slices.Clone(hooks), func(h kgo.Hook) bool { return h == except }), broker})
 }
 

@@ -44,8 +44,7 @@ func options(client *kgo.Client) []kgo.Opt {
 	})
 	// kgo writes to this slice whenever it creates a client.
 	opts = append(opts, kgo.ProducerBatchCompression(slices.Clone(kgox.Value[[]kgo.CompressionCodec](client, kgo.ProducerBatchCompression))...))
-	mechanisms, _ := client.OptValue(kgo.SASL).([]sasl.Mechanism)
-	for _, mechanism := range mechanisms {
+	for _, mechanism := range kgox.Value[[]sasl.Mechanism](client, kgo.SASL) {
 		opts = append(opts, kgo.SASL(borrowed{mechanism}))
 	}
 	return append(opts, kgo.DisableClientMetrics(), kgo.FetchMaxBytes(1<<10)) // the default may exceed kgo.BrokerMaxReadBytes
