@@ -10,6 +10,7 @@ import (
 
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/member/internal/consume"
+	"github.com/groupkit/groupkit/member/internal/retry"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
@@ -93,14 +94,18 @@ const (
 // records and waits out outages. It requires [Config.DeadLetterTopic], and
 // returns:
 //
-//   - [DeadLetter] for a [Permanent] error.
-//   - [StopPartition] if the dead-letter write keeps failing. Once that is fixed,
-//     call [Member.Resume] or restart the member.
+//   - [DeadLetter] for a [Permanent] error, and for as long as the dead-letter
+//     write fails because brokers are unavailable or refuse the login.
+//   - [StopPartition] if the dead-letter topic is missing, or the brokers deny the
+//     write or reject the record. Once that is fixed, call [Member.Resume] or
+//     restart the member.
 //   - [Retry] for any other error, including a panic. A bad record whose error is
 //     not marked as permanent is therefore retried forever. With
 //     [Config.RetryDelays], that happens in the last retry topic.
 func DeadLetterPermanent(_ context.Context, failure Failure) Decision {
 	switch {
+	case retry.IsOutage(failure.Err):
+		return DeadLetter
 	case errors.Is(failure.Err, ErrDeadLetter):
 		return StopPartition
 	case errors.Is(failure.Err, ErrPermanent):

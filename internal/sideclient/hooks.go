@@ -1,8 +1,12 @@
 package sideclient
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"net"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -77,4 +81,21 @@ func (b *brokerHooks) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e2e kgo.Broke
 
 func (b *brokerHooks) OnBrokerThrottle(_ kgo.BrokerMetadata, interval time.Duration, afterResponse bool) {
 	each(b.all, func(h kgo.HookBrokerThrottle) { h.OnBrokerThrottle(b.broker, interval, afterResponse) })
+}
+
+// A refusalHook remembers whether the last connection was refused. kgo retries that silently until a write times out.
+type refusalHook struct{ last atomic.Pointer[error] }
+
+func (h *refusalHook) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	h.last.Store(new(kgox.ExplainRefusal(err)))
+}
+
+// explain adds the refusal, if any, to the error of a write.
+func (h *refusalHook) explain(err error) error {
+	last := h.last.Load()
+	timedOut := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, kgo.ErrRecordTimeout)
+	if timedOut && last != nil && kgox.IsRefusal(*last) {
+		return fmt.Errorf("%w: %w", err, *last)
+	}
+	return kgox.ExplainRefusal(err)
 }

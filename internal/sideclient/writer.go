@@ -31,6 +31,7 @@ type Writer struct {
 
 	alone      chan struct{} // semaphore held by writeAlone
 	compressor *compressor   // used by writeAlone
+	refusals   refusalHook
 
 	mu      sync.Mutex
 	current map[mode]*producer // nil after Close
@@ -95,7 +96,7 @@ func (w *Writer) Write(ctx context.Context, records ...*kgo.Record) (written int
 				err = w.writeAlone(ctx, rest[i])
 			}
 			if err != nil {
-				return written, err
+				return written, w.refusals.explain(err)
 			}
 			written++
 		}
@@ -182,7 +183,7 @@ func (w *Writer) acquire(m mode) (*producer, error) {
 
 func (w *Writer) newClient(m mode) (*kgo.Client, error) {
 	minAge, _ := w.user.OptValue(kgo.MetadataMinAge).(time.Duration)
-	opts := append(slices.Clone(w.more), kgo.RequiredAcks(kgo.AllISRAcks()), kgo.ProducerLinger(0),
+	opts := append(slices.Clone(w.more), kgo.RequiredAcks(kgo.AllISRAcks()), kgo.ProducerLinger(0), kgo.WithHooks(&w.refusals),
 		kgo.MetadataMinAge(min(minAge, metadataMinAge)), kgo.UnknownTopicRetries(unknownTopicRetries))
 	switch m {
 	case flushed:

@@ -49,10 +49,11 @@ func (w *Writer) createTopic(ctx context.Context, retry Topic, source *kmsg.Meta
 	if unreadable != nil && !request.IsRejected(unreadable) {
 		return nil, unreadable
 	}
-	for _, headroom := range []int64{retryHeadroom, 0} { // managed services cap max.message.bytes
+	choices := retry.limitChoices(configs)
+	for _, choice := range choices {
 		req := kmsg.NewPtrCreateTopicsRequest()
 		req.TimeoutMillis = int32(w.settings.Session.Milliseconds())
-		req.Topics = append(req.Topics, retry.like(source, configs, headroom))
+		req.Topics = append(req.Topics, retry.like(source, configs, choice))
 		resp, err := req.RequestWith(ctx, w.client)
 		if err != nil {
 			return nil, err
@@ -65,13 +66,17 @@ func (w *Writer) createTopic(ctx context.Context, retry Topic, source *kmsg.Meta
 			w.logger.Warn("a retry topic was created with the brokers' defaults, and may be less durable than its source; copy the source's configs, and allow DESCRIBE_CONFIGS on it",
 				"group", w.cfg.Group, "topic", retry.Name, "source", retry.Source, "err", unreadable)
 		}
+		if refused == nil && choice.retention != choices[0].retention {
+			w.logger.Warn("a retry topic was created with a shorter retention, because the brokers limit it",
+				"group", w.cfg.Group, "topic", retry.Name, "retention.ms", choice.retention)
+		}
 		if refused == nil || errors.Is(refused, kerr.TopicAlreadyExists) { // by another member
 			return nil, nil
 		}
 		if message := resp.Topics[0].ErrorMessage; message != nil && *message != "" {
 			refused = fmt.Errorf("%w (%s)", refused, *message)
 		}
-		if !errors.Is(refused, kerr.PolicyViolation) && !errors.Is(refused, kerr.InvalidConfig) {
+		if !isCapped(refused) {
 			break
 		}
 	}
@@ -99,29 +104,62 @@ func (w *Writer) describeTopic(ctx context.Context, topic string) (topicConfigs,
 	return configs, nil
 }
 
+// isCapped reports whether the brokers reject the configs of a new topic.
+func isCapped(err error) bool {
+	return errors.Is(err, kerr.PolicyViolation) || errors.Is(err, kerr.InvalidConfig)
+}
+
+func createAdvice(refused error) string {
+	if isCapped(refused) {
+		return "have the brokers allow its configs, such as a retention of twice its delay"
+	}
+	return "grant the principal CREATE on it"
+}
+
+// limits are the configs of a retry topic that managed services cap.
+type limits struct {
+	retention int64 // in milliseconds, or -1 for no limit
+	headroom  int64 // in bytes, above the source's max.message.bytes
+}
+
+// limitChoices returns the limits to try, best first. A record always stays for at least twice its delay, or for
+// retryRetention after it is due.
+func (t *Topic) limitChoices(configs topicConfigs) (choices []limits) {
+	source := configs.number("retention.ms")
+	delay := t.delay.Milliseconds()
+	usual := retryRetention.Milliseconds()
+	retentions := []int64{delay + max(source, usual)}
+	if source < 0 || source > math.MaxInt64-delay {
+		retentions[0] = -1
+	}
+	for _, shorter := range []int64{max(source, usual), min(source, usual)} {
+		if shorter >= 2*delay {
+			retentions = append(retentions, shorter)
+		}
+	}
+	for _, retention := range slices.Compact(retentions) {
+		choices = append(choices, limits{retention, retryHeadroom}, limits{retention, 0})
+	}
+	return choices
+}
+
 // like returns the request that creates the retry topic with the partitions, replicas and configs of its source.
-func (t *Topic) like(source *kmsg.MetadataResponseTopic, configs topicConfigs, headroom int64) kmsg.CreateTopicsRequestTopic {
+func (t *Topic) like(source *kmsg.MetadataResponseTopic, configs topicConfigs, l limits) kmsg.CreateTopicsRequestTopic {
 	create := kmsg.NewCreateTopicsRequestTopic()
 	create.Topic = t.Name
 	create.NumPartitions = int32(len(source.Partitions))
 	for _, p := range source.Partitions {
 		create.ReplicationFactor = max(create.ReplicationFactor, int16(len(p.Replicas)))
 	}
-	retention, delay := configs.number("retention.ms"), t.delay.Milliseconds()
-	if retention < 0 || retention > math.MaxInt64-delay {
-		retention = -1
-	} else {
-		retention = delay + max(retention, retryRetention.Milliseconds())
-	}
 	// The brokers' defaults may delete records before they are due, or all but the last of a key.
-	values := map[string]string{"cleanup.policy": "delete", "retention.ms": strconv.FormatInt(retention, 10)}
+	values := map[string]string{"cleanup.policy": "delete", "retention.ms": strconv.FormatInt(l.retention, 10)}
 	for _, name := range inheritedConfigs {
 		if config := configs[name]; config.Source == kmsg.ConfigSourceDynamicTopicConfig && config.Value != nil {
 			values[name] = *config.Value
 		}
 	}
-	if limit := configs.number("max.message.bytes"); limit > 0 && headroom > 0 {
-		values["max.message.bytes"] = strconv.FormatInt(min(limit, math.MaxInt32-headroom)+headroom, 10)
+	if limit := configs.number("max.message.bytes"); limit > 0 && l.headroom > 0 {
+		values["max.message.bytes"] = strconv.FormatInt(min(limit, math.MaxInt32-l.headroom)+l.headroom, 10)
 	}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		config := kmsg.NewCreateTopicsRequestTopicConfig()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/request"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
@@ -40,10 +41,11 @@ func (e noSourceError) Unwrap() error { return e.error }
 // maintainTopics creates retry topics whenever they are missing, and reports each new problem with them.
 func (w *Writer) maintainTopics(ctx context.Context) {
 	var usable map[string][16]byte
+	var last lastCheck
 	listed, attempt := false, 0
 	for {
 		listed = listed || w.consumeFormerTopics(ctx)
-		found, err := w.createTopics(ctx)
+		found, err := w.checkTopics(ctx, &last)
 		if ctx.Err() != nil {
 			return
 		}
@@ -106,9 +108,26 @@ func (w *Writer) consumeFormerTopics(ctx context.Context) bool {
 
 // A topicCheck is the result of createTopics.
 type topicCheck struct {
-	usable   map[string][16]byte // topic IDs by name
-	problems map[string]error    // by name
-	pending  bool                // some were just created, and have to be checked again
+	usable   map[string][16]byte   // topic IDs by name
+	problems map[string]error      // by name
+	seen     map[string]topicState // of the retry and source topics that the principal may describe
+	pending  bool                  // some were just created, and have to be checked again
+}
+
+// checkTopics is createTopics, but returns the last result while that is still valid.
+func (w *Writer) checkTopics(ctx context.Context, last *lastCheck) (topicCheck, error) {
+	writeDenied := w.denied.Swap(false)
+	if !writeDenied && last.isReusable() {
+		ctx, cancel := context.WithTimeout(ctx, w.settings.Session)
+		defer cancel()
+		resp, err := kgox.MetadataRequest(slices.Collect(maps.Keys(last.seen))...).RequestWith(ctx, w.client)
+		if err != nil || maps.Equal(statesIn(resp), last.seen) {
+			return last.topicCheck, err
+		}
+	}
+	found, err := w.createTopics(ctx)
+	last.record(found, err)
+	return found, err
 }
 
 // createTopics checks the retry topics, and creates the missing ones.
@@ -127,6 +146,7 @@ func (w *Writer) createTopics(ctx context.Context) (topicCheck, error) {
 	if err != nil {
 		return found, err
 	}
+	found.seen = statesIn(resp)
 	topics := make(map[string]*kmsg.MetadataResponseTopic)
 	for i := range resp.Topics {
 		if t := &resp.Topics[i]; t.Topic != nil {
@@ -157,7 +177,7 @@ func (w *Writer) createTopics(ctx context.Context) (topicCheck, error) {
 				found.pending = true
 				continue
 			}
-			found.problems[retry.Name] = fmt.Errorf("retry topic %q does not exist and cannot be created; create it with as many partitions as topic %q, or grant the principal CREATE on it: %w", retry.Name, retry.Source, refused)
+			found.problems[retry.Name] = fmt.Errorf("retry topic %q does not exist and cannot be created; create it with as many partitions as topic %q, or %s: %w", retry.Name, retry.Source, createAdvice(refused), refused)
 		case kerr.IsRetriable(problem): // it has just been created
 			found.pending = true
 		default:
@@ -186,9 +206,8 @@ func retryAdvice(err error) string {
 // watchDeadLetterTopic reports an unusable dead-letter topic until it is fixed, because the first failed
 // record may come much later.
 func (w *Writer) watchDeadLetterTopic(ctx context.Context) {
-	ticker := time.NewTicker(checkInterval)
-	defer ticker.Stop()
-	for reported := ""; ; {
+	reported := ""
+	for denials := 0; ; {
 		err := w.checkDeadLetterTopic(ctx)
 		if err == nil || ctx.Err() != nil {
 			return
@@ -198,10 +217,13 @@ func (w *Writer) watchDeadLetterTopic(ctx context.Context) {
 			w.events.Emit(events.Event{Kind: events.DeadLetterTopic, Topic: w.cfg.DeadLetterTopic,
 				Err: fmt.Errorf("cannot write dead-letter records to topic %q; %s: %w", w.cfg.DeadLetterTopic, Advice(err), err)})
 		}
-		select {
-		case <-ctx.Done():
+		pause := checkInterval
+		if request.IsDenied(err) {
+			denials++
+			pause = request.DenialBackoff(denials)
+		}
+		if !xsync.Sleep(ctx, pause) {
 			return
-		case <-ticker.C:
 		}
 	}
 }

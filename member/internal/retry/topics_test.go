@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -86,7 +87,7 @@ func TestARetryTopicThatCannotBeCreatedIsReportedOnceForEachReason(t *testing.T)
 			return resp, nil, true
 		})
 		fault.Remove()
-		time.Sleep(2 * time.Minute)
+		time.Sleep(7 * time.Minute) // the denied request is repeated 15 minutes after the first
 		f.wantReports(report, "(only 2 brokers)")
 		if err := f.Problem(first); err != nil {
 			t.Errorf("got the problem %v once the topic can be created, want none", err)
@@ -198,7 +199,7 @@ func TestANewRetryTopicIsConsumedAtOnce(t *testing.T) {
 		f.start(oneDelay(), kgo.ConsumeTopics("t", first), kgo.MetadataMaxAge(time.Hour))
 		time.Sleep(90 * time.Second) // kgo has stopped looking for it
 		fault.Remove()
-		time.Sleep(40 * time.Second)
+		time.Sleep(100 * time.Second) // until just after the third CreateTopics request
 		f.mustWrite(first, failed("x"))
 		time.Sleep(10 * time.Second)
 		if n := f.client.BufferedFetchRecords(); n != 1 {
@@ -269,4 +270,67 @@ func TestTopicChecksSpareTheBrokers(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRetryTopicFitsARetentionCap(t *testing.T) {
+	for name, c := range map[string]struct{ source, limit, want time.Duration }{
+		"a week":              {day, 7 * day, 7 * day},
+		"the source's":        {day, day, day},
+		"a longer source":     {30 * day, 30 * day, 30 * day},
+		"too short to be due": {11 * time.Second, 11 * time.Second, 0},
+	} {
+		runOnCluster(t, name, func(t *testing.T, f *fixture) {
+			f.create(map[string]string{"retention.ms": fmt.Sprint(c.source.Milliseconds())}, 1, "t")
+			f.kafka.ControlKey(int16(kmsg.CreateTopics), func(req kmsg.Request) (kmsg.Response, error, bool) {
+				f.kafka.KeepControl()
+				tooLong := slices.ContainsFunc(req.(*kmsg.CreateTopicsRequest).Topics[0].Configs, func(config kmsg.CreateTopicsRequestTopicConfig) bool {
+					retention, _ := time.ParseDuration(*config.Value + "ms")
+					return config.Name == "retention.ms" && retention > c.limit
+				})
+				resp := req.ResponseKind().(*kmsg.CreateTopicsResponse)
+				resp.Topics = []kmsg.CreateTopicsResponseTopic{{Topic: first, ErrorCode: kerr.PolicyViolation.Code}}
+				return resp, nil, tooLong
+			})
+			f.start(oneDelay())
+			if c.want == 0 {
+				f.wantReports("allow its configs")
+				return
+			}
+			created := f.kafka.TopicInfo(first)
+			if created == nil || *created.Configs["retention.ms"] != fmt.Sprint(c.want.Milliseconds()) {
+				t.Errorf("got the topic %+v, want a retention of %s", created, c.want)
+			}
+			f.wantWarning("shorter retention", true)
+		})
+	}
+}
+
+func TestDeniedTopicChecksAreRepeatedRarely(t *testing.T) {
+	onCluster(t, func(t *testing.T, f *fixture) {
+		var audited atomic.Int32
+		f.kafka.ControlKey(int16(kmsg.Metadata), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			if req.(*kmsg.MetadataRequest).IncludeTopicAuthorizedOperations {
+				audited.Add(1)
+			}
+			return nil, nil, false
+		})
+		f.create(nil, 1, "t")
+		denied := f.fail(kmsg.CreateTopics, kerr.TopicAuthorizationFailed, -1)
+		f.start(oneDelay())
+		time.Sleep(20 * time.Minute)
+		if denied.Hits() != 5 {
+			t.Errorf("got %d CreateTopics requests in 20 minutes, want 5", denied.Hits())
+		}
+
+		f.create(nil, 1, first)
+		time.Sleep(checkInterval)
+		if err := f.Problem(first); err != nil {
+			t.Errorf("got the problem %v a minute after the topic was created, want none", err)
+		}
+		audited.Store(0)
+		time.Sleep(time.Hour)
+		if audited.Load() > 0 {
+			t.Errorf("got %d requests for the authorized operations of a usable topic, want none", audited.Load())
+		}
+	})
 }

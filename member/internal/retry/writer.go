@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,6 +19,7 @@ import (
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/sideclient"
 	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/request"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
@@ -49,6 +51,7 @@ type Writer struct {
 	events   *events.Emitter
 	logger   *slog.Logger
 	recheck  chan struct{} // capacity 1: a retry topic is missing
+	denied   atomic.Bool   // a write to a retry topic was denied since the last check
 
 	mu       sync.Mutex
 	problems map[string]error // by retry topic
@@ -112,10 +115,14 @@ type format func(*kgo.Record) *kgo.Record
 
 // Retry writes a record to a retry topic. If it is too large, the error text is omitted.
 func (w *Writer) Retry(ctx context.Context, write Write, to Topic) error {
-	return w.write(ctx, write,
+	err := w.write(ctx, write,
 		func(r *kgo.Record) *kgo.Record { return retryRecord(r, to, errorText(write.Cause)) },
 		func(r *kgo.Record) *kgo.Record { return retryRecord(r, to, "") },
 	)
+	if request.IsDenied(err) {
+		w.denied.Store(true)
+	}
+	return err
 }
 
 // DeadLetter writes records to the dead-letter topic. The handler failed attempts times in this delivery,
@@ -139,7 +146,29 @@ func (w *Writer) DeadLetter(ctx context.Context, write Write, attempts, perDeliv
 		w.logger.Warn("a record was dead-lettered without dead-letter headers, so groupctl cannot replay it; raise max.message.bytes of the dead-letter topic",
 			"group", w.cfg.Group, "topic", write.Source.Topic, "partition", write.Source.Partition, "offset", bare.Offset, "deadLetterTopic", w.cfg.DeadLetterTopic)
 	}
+	if mayPass(err) {
+		return outageError{err}
+	}
 	return err
+}
+
+// An outageError is the error of a dead-letter write that may succeed later without any change.
+type outageError struct{ error }
+
+func (e outageError) Unwrap() error { return e.error }
+
+// IsOutage reports whether a dead-letter write failed because brokers were unavailable or refused the login.
+func IsOutage(err error) bool {
+	_, is := errors.AsType[outageError](err)
+	return is
+}
+
+// mayPass reports whether a write failed for another reason than its record, its topic or a missing permission.
+func mayPass(err error) bool {
+	if err == nil || errors.Is(err, ErrInterrupted) || sideclient.IsUnknownTopic(err) {
+		return false
+	}
+	return !request.IsFatal(err) || errors.Is(err, kerr.SaslAuthenticationFailed) || errors.Is(err, kerr.UnknownServerError)
 }
 
 // write tries each format in turn, for as long as the records are too large.

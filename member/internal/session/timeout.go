@@ -8,7 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/member/internal/request"
 	"github.com/groupkit/groupkit/member/internal/safecall"
+	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // With KIP-848 the brokers set the session timeout, and the client's never reaches them.
@@ -53,15 +55,34 @@ func (s *Session) followBrokerTimeout(ctx context.Context) {
 		case <-s.switched:
 		case <-ticker.C:
 		}
-		safecall.Restart(ctx, "DescribeConfigs", s.cfg.Panicked, func() error { return s.readBrokerTimeout(ctx) }, func(err error, delay time.Duration) {
-			s.mu.Lock()
-			s.broker.unreadable = true
-			session, _ := s.timeoutBoundsLocked()
-			s.mu.Unlock()
-			s.cfg.Logger.Warn("cannot read the group's session timeout from the brokers; using the last known value", "group", s.cfg.Group, "session", session, "again in", delay, "err", err)
-			s.warnOfShortTimeout()
-		})
+		safecall.Restart(ctx, "DescribeConfigs", s.cfg.Panicked, func() error { return s.readOncePermitted(ctx) }, s.noteUnreadable)
 	}
+}
+
+// readOncePermitted is readBrokerTimeout, but repeats a denied request rarely, and reports only the first denial.
+func (s *Session) readOncePermitted(ctx context.Context) error {
+	for denials := 1; ; denials++ {
+		err := s.readBrokerTimeout(ctx)
+		if !request.IsDenied(err) {
+			return err
+		}
+		delay := request.DenialBackoff(denials)
+		if denials == 1 {
+			s.noteUnreadable(fmt.Errorf("allow DESCRIBE_CONFIGS on the group: %w", err), delay)
+		}
+		if !xsync.Sleep(ctx, delay) {
+			return nil
+		}
+	}
+}
+
+func (s *Session) noteUnreadable(err error, delay time.Duration) {
+	s.mu.Lock()
+	s.broker.unreadable = true
+	session, _ := s.timeoutBoundsLocked()
+	s.mu.Unlock()
+	s.cfg.Logger.Warn("cannot read the group's session timeout from the brokers; using the last known value", "group", s.cfg.Group, "session", session, "again in", delay, "err", err)
+	s.warnOfShortTimeout()
 }
 
 func (s *Session) readBrokerTimeout(ctx context.Context) error {

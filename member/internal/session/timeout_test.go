@@ -90,3 +90,19 @@ func TestAnUnreadableSessionTimeoutIsAssumedLow(t *testing.T) {
 		})
 	}
 }
+
+func TestDeniedSessionTimeoutIsReportedOnceAndReadRarely(t *testing.T) {
+	inGroup(t, "", kip848, func(t *testing.T, g *group) {
+		g.described.Store(nil)
+		m := g.join(kgo.SessionTimeout(time.Minute), kgo.RebalanceTimeout(5*time.Minute))
+		pass(4 * time.Minute)
+		if got := strings.Count(m.observed().log, "cannot read"); got != 1 {
+			t.Errorf("got %d warnings, want 1", got)
+		}
+		g.described.Store(new("20000"))
+		pass(2 * time.Minute)
+		m.wantSession(t, assumedSession)
+		pass(2 * time.Minute)
+		m.wantSession(t, 20*time.Second)
+	})
+}
