@@ -232,8 +232,9 @@ type Config struct {
 	// OnFailure returns [Retry] after 5 attempts, the member waits for Backoff(5),
 	// and the next call is attempt 1 again.
 	//
-	// The default doubles from 100 ms to 10 s with ±20% jitter, and is also used
-	// if Backoff panics. Backoff runs on the handler's goroutine.
+	// The default doubles from 100 ms to 10 s with ±20% jitter, and keeps growing
+	// while a record fails, whatever OnFailure decides. Its delays are also used if
+	// Backoff panics. Backoff runs on the handler's goroutine.
 	Backoff func(attempt int) time.Duration
 
 	// OnFailure decides what happens to records that still fail after all

@@ -30,6 +30,7 @@ type task struct {
 type failureCount struct {
 	attempts  int
 	uncounted int // not through its fault
+	failures  int // like attempts, but a decision of OnFailure does not reset it
 }
 
 // part returns a task for the first n records.
@@ -203,6 +204,7 @@ func (t *task) fail(result attemptResult) bool {
 	number := 0 // of the attempt, if it counts
 	if !result.blameless {
 		t.attempts++
+		t.failures++
 		number = t.attempts
 	}
 	f := t.newFailure(result)
@@ -267,7 +269,11 @@ func (t *task) backOff(f *failure) bool {
 	if f.work == nil || f.work.kind != unownedOutput { // which has a diagnosis of its own
 		t.lane.noteRetry(t.from, f)
 	}
-	delay := t.run.cfg.Backoff(f.Attempts)
+	number := f.Attempts
+	if t.run.cfg.DefaultBackoff {
+		number = max(number, t.failures)
+	}
+	delay := t.run.cfg.Backoff(number)
 	t.lane.countFrom(time.Now().Add(delay))
 	return t.sleep(delay)
 }
