@@ -91,12 +91,13 @@ func (m *Member) wireMembership(bypasses *commit.BypassWatch, unmeasured assign.
 			Refused: func() map[string][]int32 { return m.consumer.Refused() },
 		})
 		owner := &classic.Owner{
-			Channel:   m.channel,
-			Leaving:   func() bool { return m.session.Leaving() },
-			Ready:     m.ready,
-			Evicted:   func(cause error) { m.session.End(cause) },
-			CheckSync: func() error { return m.session.CheckSync() },
-			Assigned:  m.synced,
+			Channel:    m.channel,
+			Leaving:    func() bool { return m.session.Leaving() },
+			Ready:      m.ready,
+			Evicted:    func(cause error) { m.session.End(cause) },
+			CheckSync:  func() error { return m.session.CheckSync() },
+			Assigned:   m.synced,
+			Downgraded: func() { m.session.Downgraded() },
 			StoreToken: func(t *leadership.Term, owned func() (int32, []assign.TopicPartitions), blocked func()) func() {
 				return m.commits.StoreToken(t, owned, blocked) // a term needs Attach, which follows the committer
 			},

@@ -100,3 +100,42 @@ func TestAConversionAfterAnInterruptedRebalanceReassignsOwnedPartitions(t *testi
 		})
 	}
 }
+
+// A group with server-side assignment starts a timer when it tells a classic member to rejoin. The timer survives a
+// conversion to the classic protocol and the rebalance after it, and evicts the member after the next conversion.
+func TestConversionLeavesAJoinTimerThatNoLeaseOutlives(t *testing.T) {
+	for name, interrupted := range map[string]bool{"during a rebalance": true, "in a stable group": false} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, Setup{}, func(t *T, c *Cluster) {
+				kip848 := member.Config{GroupProtocol: member.ConsumerProtocol}
+				host := c.Host("a")
+				owner := host.Join(member.Config{Client: []kgo.Opt{kgo.SessionTimeout(45 * time.Second), kgo.RebalanceTimeout(90 * time.Second)}}, nil)
+				time.Sleep(10 * time.Second)
+				first := c.Host("b").Join(kip848, nil)
+				time.Sleep(30 * time.Second)
+
+				began := time.Now()
+				if interrupted {
+					host.DelayJoins(6 * time.Second)
+					second := c.Host("c").Join(kip848, nil)
+					time.Sleep(4 * time.Second)
+					shut(t, second)
+				}
+				shut(t, first)
+
+				time.Sleep(time.Until(began.Add(75 * time.Second)))
+				host.Cut(30 * time.Second) // shorter than the lease
+				successor := c.Host("d").Join(kip848, nil)
+				time.Sleep(28 * time.Second)
+				evicted := successor.Health().Owned == 4
+				if lease := owner.Health().Lease; evicted != interrupted || evicted == (lease > 0) {
+					t.Errorf("got an eviction: %t, and a lease of %s; want %t, and a lease only without an eviction", evicted, lease, interrupted)
+				}
+				time.Sleep(time.Minute)
+				if h := owner.Health(); !h.Ready() || h.Owned != 2 {
+					t.Errorf("the classic member is %v, want it ready with 2 partitions", h)
+				}
+			})
+		})
+	}
+}

@@ -48,6 +48,33 @@ type conversion struct {
 	joinedIn     int32                    // the generation before that JoinGroup
 	joins        int                      // counts JoinGroup requests, each of which ends a revocation
 	drops        int                      // see maxDrops
+
+	serverSide bool  // a probe has found the group server-side, and no client has assigned since
+	assignedIn int32 // the generation of the last assignment
+}
+
+// noteDowngrade tells the owner if s completes a rebalance that began under server-side assignment. The conversion
+// back raises the generation by one, so a larger step shows that the member was already behind.
+func (g *Group) noteDowngrade(s syncResult) {
+	client, _ := g.attached()
+	if g.cfg.Owner == nil || client == nil {
+		return
+	}
+	_, generation := client.GroupMetadata()
+	isClassic := !s.Foreign || !g.events.ServerSide()
+
+	g.mu.Lock()
+	downgraded := g.conversion.serverSide && isClassic
+	wasBehind := generation > g.conversion.assignedIn+1
+	g.conversion.assignedIn = generation
+	if downgraded {
+		g.conversion.serverSide = false
+	}
+	g.mu.Unlock()
+
+	if downgraded && wasBehind {
+		g.cfg.Owner.Downgraded()
+	}
 }
 
 func (g *Group) noteConversionLocked(s syncResult) {
@@ -134,6 +161,7 @@ func (g *Group) probeOnce(s kgox.Settings, probe int) bool {
 	was, stale := g.events.ServerSide(), probe != g.conversion.probe
 	if !stale && is {
 		g.conversion.unled, g.conversion.otherClients = true, false
+		g.conversion.serverSide = true
 	}
 	g.mu.Unlock()
 

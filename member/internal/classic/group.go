@@ -63,6 +63,8 @@ type Owner struct {
 	CheckSync func() error
 	// Assigned is called after each rebalance, with the traits that the leader saw.
 	Assigned func(traits []byte, owned []assign.TopicPartitions, note memberbytes.AssignmentNote)
+	// Downgraded is called before Assigned if the group returned to the classic protocol during that rebalance.
+	Downgraded func()
 	// CancelDrains is called when the partitions being revoked, which are those not in kept, may have a new owner.
 	CancelDrains func(kept []assign.TopicPartitions, cause error)
 	// WarmUps returns the partitions that the member is preparing. If it is nil, the member prepares none.

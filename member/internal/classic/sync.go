@@ -20,6 +20,7 @@ type syncResult struct {
 // synced applies the outcome of a rebalance.
 func (g *Group) synced(s syncResult) {
 	owned := groupmeta.List(s.Partitions)
+	g.noteDowngrade(s)
 
 	g.mu.Lock()
 	r, client, traits := g.leading, g.client, g.sentTraits

@@ -39,6 +39,8 @@ type Keeper struct {
 	lease      *Lease        // nil before Admit and after Reset
 	suspended  error         // why no work may run under lease
 	rebalanced time.Time     // when the last cooperative rebalance ended; zero if no second one is expected
+	stable     time.Time     // when the last request was sent that found no rebalance in progress, under any lease
+	leftover   leftoverTimers
 }
 
 // NewKeeper returns a keeper without a lease. onSuspend is called when work must stop, and onResume
@@ -72,6 +74,9 @@ func (k *Keeper) Admit(a Admission) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.settings, k.rebalanced = a.Settings, time.Time{}
+	if a.Sent.After(k.stable) {
+		k.stable = a.Sent
+	}
 	if a.Cooperative {
 		k.rebalanced = time.Now()
 	}
@@ -85,6 +90,18 @@ func (k *Keeper) Admit(a Admission) {
 	default:
 		// With KIP-848, kgo also reports an empty assignment after its heartbeats were rejected
 		// for a while, so this proves nothing.
+	}
+}
+
+// AvoidLeftoverTimers suspends work a rebalance timeout after the rebalance that has just ended, for as long as
+// that took. Call it before Admit, if the group returned to the classic protocol meanwhile; see leftoverTimers.
+func (k *Keeper) AvoidLeftoverTimers() {
+	defer xsync.Signal(k.changed)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.leftover.add(k.stable, k.settings.Rebalance)
+	if k.lease != nil {
+		k.lease.setLimit(k.leftover.from)
 	}
 }
 
@@ -173,6 +190,9 @@ func (k *Keeper) heartbeat(ctx context.Context, l *Lease, suspended bool, timeou
 		_, why := k.Current()
 		return k.source(ctx, why)
 	})
+	if result == nil {
+		k.noteStable(sent)
+	}
 	switch {
 	case errors.Is(result, ErrLost):
 		k.Suspend(l, result)
@@ -180,6 +200,14 @@ func (k *Keeper) heartbeat(ctx context.Context, l *Lease, suspended bool, timeou
 		k.resume(l, sent, result)
 	default:
 		l.Renew(sent, result)
+	}
+}
+
+func (k *Keeper) noteStable(sent time.Time) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if sent.After(k.stable) {
+		k.stable = sent
 	}
 }
 
@@ -221,6 +249,7 @@ func (k *Keeper) resume(l *Lease, sent time.Time, result error) {
 	} else {
 		l = New(k.settings, sent)
 	}
+	l.setLimit(k.leftover.limit(sent))
 	valid := !l.Expired(time.Now()) // with KIP-848, sent is the time of an earlier request
 	if valid {
 		k.lease, k.suspended = l, nil

@@ -63,6 +63,7 @@ type Lease struct {
 	stable             time.Time // when the last request was sent that found no rebalance in progress
 	generation         int32     // the latest in which a heartbeat was accepted during a rebalance
 	generationAt       time.Time // when the last such heartbeat was sent
+	limit              time.Time // when the coordinator may evict the member despite all heartbeats, or zero
 	ended              error     // what Err has returned
 }
 
@@ -91,6 +92,12 @@ func (l *Lease) setSession(session time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.session = session
+}
+
+func (l *Lease) setLimit(limit time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.limit = limit
 }
 
 // interval returns the configured heartbeat interval, or a shorter one if three would not fit into the lease.
@@ -174,6 +181,9 @@ func (l *Lease) leftLocked(now time.Time) (monotonic, wall time.Duration) {
 	if r := l.stable.Add(l.rebalance); r.Before(end) {
 		end = r
 	}
+	if !l.limit.IsZero() && l.limit.Before(end) {
+		end = l.limit
+	}
 	end = end.Add(-l.marginLocked())
 	return end.Sub(now), end.Round(0).Sub(now.Round(0))
 }
@@ -190,6 +200,8 @@ func (l *Lease) Err(now time.Time) error {
 	case l.ended != nil || min(monotonic, wall) > 0:
 	case monotonic > l.marginLocked(): // the two clocks always differ slightly
 		l.ended = errClockStep
+	case !l.limit.IsZero() && l.limit.Sub(now) <= l.marginLocked():
+		l.ended = errLeftoverTimer
 	default:
 		l.ended = ErrExpired
 	}

@@ -202,6 +202,9 @@ func (s *Session) Assigned(apply func(), owned func() []assign.TopicPartitions) 
 	s.cfg.Events.Emit(events.Event{Kind: events.Assigned, Assigned: owned()})
 }
 
+// Downgraded records that the group returned to the classic protocol during the rebalance that has just ended.
+func (s *Session) Downgraded() { s.keeper.AvoidLeftoverTimers() }
+
 // Rejoining reports whether the member is between a JoinGroup request and a successful SyncGroup response.
 func (s *Session) Rejoining() bool { return s.joining.Load() }
 
