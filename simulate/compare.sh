@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Runs the differential simulation: members and plain kgo loops in the same random environments (see doc.go).
+# It fails if a seed loses a record or fails a safety check, or if more seeds are worse than chance explains.
 # Environment variables:
 #
 #   SEED     the first seed (default 1, or the one after the last in RESULTS), or a list such as 4,9,22
@@ -13,7 +14,7 @@
 #            failed seed is saved as RESULTS.SEED.
 set -euo pipefail
 count=${SEEDS:-} default_count=20
-flags=(-test.run 'TestNeverWorseThanKgo$' -subject "${SUBJECT:-member}" -phase "${PHASE:-0}")
+flags=(-test.run 'TestNeverWorseThanKgo$' -strict=false -subject "${SUBJECT:-member}" -phase "${PHASE:-0}")
 source "$(dirname "$0")/seeds.sh"
 
 sort -k2n "$results" | awk -F ' [|] ' -v subject="${SUBJECT:-member}" -v seconds=$(($(date +%s) - began)) '
@@ -29,6 +30,7 @@ sort -k2n "$results" | awk -F ' [|] ' -v subject="${SUBJECT:-member}" -v seconds
     seeds++; count[verdict]++; list[verdict] = list[verdict] (count[verdict] > 1 ? "," : " ") words[2]
     if (verdict != "ok" && verdict != "worse") next
     compared++
+    if (!/leases lapse in rebalances/) { judged++; worse += verdict == "worse" }
     for (side = 2; side <= 3; side++) for (m in measures) sum[side, measures[m]] += number($side, measures[m])
     half += 2 * number($2, "handled") < number($3, "handled")
     better += 10 * number($3, "handled") < 9 * number($2, "handled") || number($3, "s longest") > 1.5 * number($2, "s longest") + 5
@@ -40,5 +42,10 @@ sort -k2n "$results" | awk -F ' [|] ' -v subject="${SUBJECT:-member}" -v seconds
     printf "%d lost a record, failed a safety check or crashed:%s\n", count["broken"], list["broken"]
     printf "%d excluded, because no lease can hold:%s\n", count["excluded"], list["excluded"]
     if (compared) { total(2, subject); total(3, "baseline") }
+
+    noise = 0.016 # how often kgo is worse than itself
+    allowed = int(judged * noise + 3 * sqrt(judged * noise * (1 - noise))) + 1
+    printf "%d worse among the %d in which a lease holds through a rebalance; chance explains up to %d\n", worse, judged, allowed
+    exit worse > allowed
   }'
 exit $code

@@ -59,6 +59,11 @@ type environment struct {
 	service           time.Duration // per request of the slow broker
 
 	incidents []incident // by time
+
+	maxConnections int // of all consumers to one broker, or 0
+	// rotation is when the password changes, or 0 for a cluster without logins. Only later processes know the new
+	// password, until the others reload it.
+	rotation, reload time.Duration
 }
 
 // An incident happens to one consumer, which its seat identifies.
@@ -125,7 +130,23 @@ func drawEnvironment(seed uint64) environment {
 		e.slow, e.service = oneOf[int32](d, 0, 0, 1), d.between(100*time.Millisecond, 4*time.Second)
 	}
 	e.drawIncidents(d)
+	e.drawLimits(d)
 	return e
+}
+
+// drawLimits draws the limits of a managed cluster.
+func (e *environment) drawLimits(d dice) {
+	seats := e.consumers
+	for _, i := range e.incidents {
+		seats = max(seats, i.seat+1)
+	}
+	if d.percent(15) {
+		e.maxConnections = seats * oneOf(d, 4, 5) // kgo needs four while it starts
+	}
+	if d.percent(15) {
+		e.rotation = d.between(5*time.Second, incidentPeriod)
+		e.reload = d.between(20*time.Second, time.Minute)
+	}
 }
 
 func (e *environment) drawIncidents(d dice) {
@@ -185,12 +206,18 @@ func (e environment) heartbeat() kmsg.Key {
 // leaseCanHold reports whether a correct lease with one heartbeat in flight can last in the environment. The
 // coordinator may have received a heartbeat as soon as it was sent, so the lease ends at most a session timeout
 // after that. By then, both this heartbeat and the next must have completed.
-func (e environment) leaseCanHold() bool {
+func (e environment) leaseCanHold() bool { return 2*e.heartbeatTime() < e.session }
+
+// leaseHoldsInRebalances reports whether the lease, which is 90% of the session timeout, also has time for a
+// third heartbeat. The one that crosses a change of generation is rejected.
+func (e environment) leaseHoldsInRebalances() bool { return 3*e.heartbeatTime() < e.session*9/10 }
+
+func (e environment) heartbeatTime() time.Duration {
 	heartbeat := e.roundTrip + e.jitter/2
 	if e.slow == 0 {
 		heartbeat += e.service
 	}
-	return 2*heartbeat < e.session
+	return heartbeat
 }
 
 func (e environment) brokerConfig() map[string]string {
@@ -217,10 +244,13 @@ func (e environment) String() string {
 	add(e.work > 0, "%s per record", e.work)
 	add(e.cold, "cold start")
 	add(!e.dedicated, "the coordinator leads partitions")
+	add(e.maxConnections > 0, "at most %d connections per broker", e.maxConnections)
+	add(e.rotation > 0, "logins refused at %s for %s", e.rotation, e.reload)
 	parts = append(parts, fmt.Sprintf("from %s until %s: round trip %s", e.from, e.until, e.roundTrip))
 	add(e.jitter > 0, "jitter %s", e.jitter)
 	add(e.bandwidth > 0, "%d kB/s", e.bandwidth/1000)
 	add(e.service > 0, "%s takes %s", brokerName(e.slow), e.service)
+	add(!e.leaseHoldsInRebalances(), "leases lapse in rebalances") // compare.sh looks for this
 	for _, i := range e.incidents {
 		parts = append(parts, fmt.Sprintf("at %s %s", i.at, i))
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/groupkit/groupkit/internal/testutil/greynet"
 )
@@ -88,6 +89,9 @@ func (r *comparedRun) play(phase uint64) score {
 	r.t.Logf("the first record is produced")
 	time.AfterFunc(r.from, func() { r.degrade(true) })
 	time.AfterFunc(r.until, func() { r.degrade(false) })
+	if r.rotation > 0 {
+		time.AfterFunc(r.rotation, r.rotatePassword)
+	}
 	r.running.Go(func() {
 		for _, i := range r.incidents {
 			time.Sleep(time.Until(began.Add(i.at)))
@@ -183,7 +187,12 @@ func (r *comparedRun) start(seat int, predecessor *comparedProcess, delay time.D
 	ctx, stop := context.WithCancel(context.Background())
 	p := &comparedProcess{Host: r.c.Host(fmt.Sprint(seatName(seat), len(r.processes)+1)), stop: stop, exited: make(chan struct{})}
 	r.processes, r.seats[seat] = append(r.processes, p), p
-	p.OnRequest(func(conn *greynet.Conn, key kmsg.Key) { r.spring(p, conn, key) })
+	p.OnRequest(func(conn *greynet.Conn, key kmsg.Key) {
+		r.spring(p, conn, key)
+		if key == kmsg.ApiVersions && r.exceedsLimit(conn.Address) {
+			conn.Break()
+		}
+	})
 	if *requests >= 0 {
 		p.Logf = func(format string, args ...any) {
 			if time.Since(r.t.began) >= *requests {
@@ -194,6 +203,9 @@ func (r *comparedRun) start(seat int, predecessor *comparedProcess, delay time.D
 	r.condition(p)
 
 	opts := append(p.Opts(), kgo.DisableClientMetrics(), kgo.SessionTimeout(r.session), kgo.HeartbeatInterval(r.classic))
+	if r.rotation > 0 {
+		opts = append(opts, kgo.SASL(plain.Auth{User: "user", Pass: "secret"}.AsMechanism()))
+	}
 	if r.static {
 		opts = append(opts, kgo.InstanceID(seatName(seat)))
 	}
@@ -219,6 +231,29 @@ func (r *comparedRun) start(seat int, predecessor *comparedProcess, delay time.D
 			p.Kill()
 		}
 	})
+}
+
+// exceedsLimit reports whether a broker has more connections than it accepts.
+func (r *comparedRun) exceedsLimit(address string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	open := 0
+	for _, p := range r.processes {
+		for _, conn := range p.Conns() {
+			if conn.Address == address && conn.Open() {
+				open++
+			}
+		}
+	}
+	return r.maxConnections > 0 && open > r.maxConnections
+}
+
+func (r *comparedRun) rotatePassword() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, p := range r.processes {
+		p.RefuseLogins(r.reload)
+	}
 }
 
 // degrade begins or ends the lasting conditions.

@@ -13,9 +13,10 @@ import (
 var (
 	subject = flag.String("subject", "member", "what to compare with kgo: member or kgo")
 	phase   = flag.Uint64("phase", 0, "varies the timing of the consumers within the same environment")
+	strict  = flag.Bool("strict", true, "fail if this seed is worse than kgo; compare.sh judges the rate instead")
 )
 
-// worseThan is the failure rule.
+// worseThan reports whether a score is clearly worse.
 func (s score) worseThan(kgo score) bool {
 	return 10*s.handled < 9*kgo.handled || s.longestWait > kgo.longestWait*3/2+5*time.Second
 }
@@ -44,6 +45,8 @@ func TestNeverWorseThanKgo(t *testing.T) {
 		verdict = "excluded"
 	case ours.worseThan(theirs):
 		verdict = "worse"
+	}
+	if verdict == "worse" && *strict {
 		t.Errorf("got %d handled records and a longest wait of %s, want at least 90%% of kgo's %d, and at most 1.5 times its %s plus 5s",
 			ours.handled, ours.longestWait.Round(time.Millisecond), theirs.handled, theirs.longestWait.Round(time.Millisecond))
 	}

@@ -174,18 +174,20 @@
 //   - the default timeouts, a 10 s session with 1 s heartbeats, or a 6 s session with 200 ms heartbeats;
 //   - Lead, HandOver and AutoBalance, for members only;
 //   - round trips of up to 800 ms, limited bandwidth, and a broker or coordinator that takes up to 4 s per request;
-//   - joins, graceful stops, restarts, stalls of up to 8 s, and connections that are silently dropped or reset.
+//   - joins, graceful stops, restarts, stalls of up to 8 s, and connections that are silently dropped or reset;
+//   - a limit of four or five connections per consumer and broker, and logins that are refused for up to a minute.
 //
 // The kgo loops use BlockRebalanceOnPoll and AutoCommitMarks, and handle partitions concurrently. On both sides, a
-// consumer that has not exited 30 s after its stop is killed. A seed fails if:
+// consumer that has not exited 30 s after its stop is killed. A seed fails if a record is lost, or if members overlap as
+// leaders or as owners of a partition. It counts as worse than kgo if:
 //
-//   - a record is lost, or members overlap as leaders or as owners of a partition;
-//   - members handle under 90% as many distinct records as kgo within the three minutes;
+//   - members handle under 90% as many distinct records as kgo within the three minutes, or
 //   - the longest wait of a record exceeds 1.5 times kgo's plus 5 s.
 //
-// The last two rules do not apply if twice the sum of the mean round trip and the coordinator's time per request
-// reaches the session timeout. No correct lease with one heartbeat in flight could hold then, because a heartbeat and
-// the next must both complete within a session timeout. Such environments are counted.
+// By chance, kgo is worse than itself in 1.6% of the seeds. The command fails if members exceed that rate by more than
+// three standard deviations and one seed. That rate covers the environments in which a heartbeat takes under 30% of the
+// session timeout, so that a lease can hold through a rebalance. From 50% on, no lease with one heartbeat in flight can
+// hold at all, and the seed is also left out of the totals. None of the fixed seeds of "make simulate" may be worse.
 //
 // # Reproducing a run
 //

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -26,6 +27,7 @@ type Host struct {
 	Name     string
 	rejected greynet.Gate  // see RejectWrites
 	joins    greynet.Gate  // see DelayJoins
+	logins   greynet.Gate  // see RefuseLogins
 	skew     time.Duration // how far its wall clock is ahead; see useClock
 	c        *Cluster
 	alive    context.Context // canceled by Kill
@@ -74,6 +76,30 @@ func (h *Host) Clog(d time.Duration) {
 // DelayJoins delays the host's JoinGroup requests for d. Its heartbeats use another connection, and arrive.
 func (h *Host) DelayJoins(d time.Duration) { h.joins.Hold(d) }
 
+// RefuseLogins fails the host's SASL logins for d. Its open connections keep working.
+func (h *Host) RefuseLogins(d time.Duration) {
+	h.c.t.Logf("%s cannot log in for %s", h.Name, d)
+	h.logins.Hold(d)
+}
+
+// login responds to a request of SASL/PLAIN, and accepts any password.
+func (h *Host) login(request []byte) []byte {
+	req := keyOf(request).Request()
+	if err := readRequest(request, req); err != nil {
+		h.c.t.Errorf("%s: %v", h.Name, err)
+		return nil
+	}
+	resp := req.ResponseKind()
+	if result, ok := resp.(*kmsg.SASLAuthenticateResponse); ok && h.logins.Holds() {
+		result.ErrorCode = kerr.SaslAuthenticationFailed.Code
+	}
+	header := slices.Clone(request[4:8]) // the correlation ID
+	if resp.IsFlexible() {
+		header = append(header, 0)
+	}
+	return resp.AppendTo(header)
+}
+
 // Heal ends all delays and rejections, and resets dropped connections.
 func (h *Host) Heal() {
 	h.Up.Release()
@@ -85,6 +111,7 @@ func (h *Host) Heal() {
 	}
 	h.rejected.Release()
 	h.joins.Release()
+	h.logins.Release()
 	for _, conn := range h.Conns() {
 		if conn.Up.Release(); conn.Dropped() {
 			conn.Reset()
@@ -174,6 +201,8 @@ func (c *connection) Serve(request []byte) (response []byte) {
 	switch {
 	case isCoordinated(request):
 		response = h.c.coordinate(h.Name, broker, request)
+	case keyOf(request) == kmsg.SASLHandshake || keyOf(request) == kmsg.SASLAuthenticate:
+		response = h.login(request)
 	case keyOf(request) == kmsg.Produce:
 		response = h.produce(&c.kfake, request)
 	default:
