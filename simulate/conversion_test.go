@@ -39,7 +39,9 @@ func TestAConversionCancelsADrain(t *testing.T) {
 				if test.third != nil {
 					c.handling.allowed = func(string, string, string) time.Duration { return heartbeat }
 				}
-				closing, ended := make(chan struct{}, 6), make(chan error, 6)
+				const closes = 12 // a conversion back to classic also interrupts the lease, which closes the other handlers
+				closing := make(chan struct{}, closes)
+				ended := make(chan error, closes)
 				c.Host("a").JoinPartitions(classic(), Stateful{Close: func(ctx context.Context, cause error) error {
 					closing <- struct{}{}
 					if Work(14*time.Second)(ctx, nil) != nil {
@@ -61,7 +63,7 @@ func TestAConversionCancelsADrain(t *testing.T) {
 				if cause := <-ended; !errors.Is(cause, test.want) {
 					t.Errorf("Close ended with the cause %v, want %v", cause, test.want)
 				}
-				time.Sleep(time.Minute)
+				time.Sleep(2 * time.Minute)
 				if open := c.owners.unclosed(); len(open) != 6 {
 					t.Errorf("got the open handlers %+v, want 6", open)
 				}
