@@ -45,7 +45,7 @@
 //     for example for admin requests.
 //   - [Host.JoinAs] to choose the [Style] of the handler, such as [member.Each] inside a wrapper.
 //   - [Host.JoinPartitions] to start a member with RunPartitions, whose handlers a [Stateful] scripts.
-//   - [Host.Cut], [Host.Clog], [Host.DelayJoins], Up.Hold and Down.Hold to delay a host's traffic.
+//   - [Host.Cut], [Host.DelayCommit], [Host.DelayJoins], Up.Hold and Down.Hold to delay a host's traffic.
 //     [Host.RejectWrites] fails its Produce requests, and [Host.Kill] crashes its processes.
 //   - The host's embedded link for latency, limited bandwidth, slow brokers, and dropped or reset connections.
 //   - [Cluster.Move], [Cluster.Freeze], [Cluster.SlowReplication], [Cluster.SetPartitions]

@@ -74,7 +74,7 @@ func TestACommitThatWasOvertaken(t *testing.T) {
 				stop := c.Produce("t", time.Second)
 				a := c.Host("a").Join(member.Config{}, nil)
 				time.Sleep(time.Minute)
-				a.host.Clog(100 * time.Second)
+				a.host.DelayCommit(100 * time.Second)
 				time.Sleep(30 * time.Second)
 				stop()
 				time.Sleep(71 * time.Second)

@@ -66,11 +66,16 @@ func (h *Host) Cut(d time.Duration) {
 	h.Stall(d)
 }
 
-// Clog delays requests on the host's existing connections for d. New connections overtake them.
-func (h *Host) Clog(d time.Duration) {
-	for _, conn := range h.Conns() {
-		conn.Up.Hold(d)
-	}
+// DelayCommit delays the host's next OffsetCommit, and its connection, for d. New connections overtake it.
+func (h *Host) DelayCommit(d time.Duration) {
+	until := time.Now().Add(d)
+	h.OnRequest(func(conn *greynet.Conn, key kmsg.Key) {
+		if key == kmsg.OffsetCommit {
+			h.OnRequest(nil)
+			conn.Up.Hold(time.Until(until))
+			conn.Up.Wait(conn.Broken())
+		}
+	})
 }
 
 // DelayJoins delays the host's JoinGroup requests for d. Its heartbeats use another connection, and arrive.

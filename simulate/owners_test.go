@@ -53,7 +53,7 @@ func TestATokenThatWasOvertaken(t *testing.T) {
 		starts := 0
 		a := h.JoinPartitions(cfg, Stateful{Start: func(context.Context, member.Partition) (int64, error) {
 			if starts++; starts == 1 {
-				h.Clog(100 * time.Second) // which delays the token of the second Start
+				h.DelayCommit(100 * time.Second) // which delays the token of the second Start
 			}
 			if starts <= 2 {
 				return 0, errors.New("the database is down")
