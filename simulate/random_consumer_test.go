@@ -151,7 +151,7 @@ func (w *randomRun) run(p *runProcess) {
 
 // hasOnlyFailed reports whether a process is unready because none of its handler calls has succeeded.
 func (p *runProcess) hasOnlyFailed(h member.Health) bool {
-	failed := errors.Is(h.Err, errFlaky) || errors.Is(h.Err, errPoison)
+	failed := errors.Is(h.Err, errFlaky) || errors.Is(h.Err, errForgotten) || errors.Is(h.Err, errPoison)
 	return h.State == member.HealthStarting && p.tuning.StallTimeout > 0 && failed && !p.succeeded.Load()
 }
 

@@ -131,7 +131,7 @@ func (w *randomRun) acknowledge(p *runProcess, ack *member.Ack, records []*kgo.R
 		return
 	}
 	for _, r := range records {
-		w.settle(r, err)
+		w.settle(p, r, err)
 	}
 	ack.Done(err)
 	if ack.Context().Err() == nil {
@@ -174,7 +174,7 @@ func (w *randomRun) write(ctx context.Context, p *runProcess, records []*kgo.Rec
 		if ordered && w.outcomes.overtakes(r) {
 			w.t.Errorf("the sink of %s writes offset %d of %s before its predecessor, want offset order", p.host.Name, r.Offset, place{r.Topic, r.Partition})
 		}
-		w.settle(r, err)
+		w.settle(p, r, err)
 	}
 	return err
 }
@@ -190,9 +190,10 @@ func (w *randomRun) deferredWork(ctx context.Context, records []*kgo.Record) err
 }
 
 // settle reports the result of deferred work to the ledgers.
-func (w *randomRun) settle(r *kgo.Record, err error) {
+func (w *randomRun) settle(p *runProcess, r *kgo.Record, err error) {
 	w.outcomes.returned([]*kgo.Record{r}, err)
 	if err == nil {
+		p.succeeded.Store(true)
 		w.c.ledger.handled("g", []*kgo.Record{r})
 	}
 }
