@@ -69,7 +69,8 @@ func (in *Inspector) addAges(ctx context.Context, groups map[string]*Group, topi
 			if !record.None {
 				row.Next = wire.Known(record.Offset)
 			}
-			if row.due = record.Due; record.Written.UnixMilli() >= 0 {
+			row.due = record.Due
+			if record.Written.UnixMilli() >= 0 {
 				row.written = record.Written
 			}
 			if !dated {

@@ -112,8 +112,13 @@ func classicGroup(g kmsg.DescribeGroupsResponseGroup, coordinator int32) describ
 		// Coordinators return member metadata only while the group is stable.
 		if g.State == stateStable {
 			decoded, err := offsetslog.ReadMember(g.ProtocolType, g.Protocol, m.ProtocolMetadata, m.MemberAssignment)
-			member.Topics, member.Owned, member.Assigned, member.WarmUps = decoded.Topics, decoded.Owned, decoded.Assigned, decoded.WarmUps
-			member.Rack, member.Traits, member.Candidacy = decoded.Rack, decoded.Traits, decoded.Candidacy
+			member.Topics = decoded.Topics
+			member.Owned = decoded.Owned
+			member.Assigned = decoded.Assigned
+			member.WarmUps = decoded.WarmUps
+			member.Rack = decoded.Rack
+			member.Traits = decoded.Traits
+			member.Candidacy = decoded.Candidacy
 			d.metadata = append(d.metadata, memberMetadata{decoded, err})
 			if offsetslog.IsElection(g.ProtocolType) {
 				// A member with unreadable metadata gets an empty assignment, so keep the first
@@ -349,10 +354,15 @@ func watchGroup(d described) watch.Group {
 		}
 		switch {
 		case group.Type == wire.TypeConsumer:
-			member.Assigned, member.Owned, member.Epoch, member.Classic = m.Target, m.Owned, m.Epoch, m.Classic
+			member.Assigned = m.Target
+			member.Owned = m.Owned
+			member.Epoch = m.Epoch
+			member.Classic = m.Classic
 		case i < len(d.metadata) && !offsetslog.IsElection(group.ProtocolType):
 			metadata := d.metadata[i]
-			member.JoinedWith, member.UserData, member.Resetting = metadata.JoinedWith, metadata.UserData, metadata.Resetting
+			member.JoinedWith = metadata.JoinedWith
+			member.UserData = metadata.UserData
+			member.Resetting = metadata.Resetting
 			member.LoadRebalances = metadata.LoadRebalances
 			if metadata.err != nil {
 				member.Unreadable = metadata.err.Error()

@@ -159,7 +159,9 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 			continue
 		}
 		c.Partitions = append(c.Partitions, configured(row, configs, up))
-		elr = elr || featureErr != nil && len(row.ELR)+len(row.LastKnownELR) > 0
+		if featureErr != nil && len(row.ELR)+len(row.LastKnownELR) > 0 {
+			elr = true // the feature could not be read, but is in use
+		}
 	}
 	c.ELR = elr
 	if slices.ContainsFunc(c.Partitions, func(p predict.Partition) bool { return p.MinISR > len(p.Replicas) }) {

@@ -81,7 +81,9 @@ func (h *historyCollector) collect(ctx context.Context, reader *rpc.LogReader) e
 		return err
 	}
 	h.read = true
-	h.result.Start, h.result.End, h.result.From = start, end, end
+	h.result.Start = start
+	h.result.End = end
+	h.result.From = end
 	low := min(max(start, h.within.From), end)
 	if !h.within.Since.IsZero() {
 		since, err := reader.ListOffset(ctx, max(h.within.Since.UnixMilli(), 0))

@@ -135,7 +135,9 @@ type PartitionLag struct {
 
 // measure sets a row's offsets and lag. committed is nil if the group has no offset there.
 func measure(row *PartitionLag, committed *rpc.CommittedOffset, ends rpc.LogEnds) {
-	row.Start, row.Stable, row.End = wire.Known(ends.Start), wire.Known(ends.Stable), wire.Known(ends.End)
+	row.Start = wire.Known(ends.Start)
+	row.Stable = wire.Known(ends.Stable)
+	row.End = wire.Known(ends.End)
 	if committed == nil || committed.Err != nil || committed.Offset < 0 {
 		return
 	}
@@ -342,7 +344,8 @@ func (l *lagReader) rows(group *Group, topics map[string]*rpc.TopicLeaders, each
 		for _, tp := range m.Assigned {
 			of := in(tp.Topic)
 			for _, p := range tp.Partitions {
-				if of[p] = nil; !share {
+				of[p] = nil
+				if !share {
 					of[p] = &m.ID
 				}
 			}

@@ -97,7 +97,8 @@ func addLoad(group *Group, commits map[string]map[int32]rpc.CommittedOffset, now
 	}
 	for _, r := range reports {
 		r.row.Load = partitionLoad(r.Load, r.row.Lag, now)
-		r.row.Load.Inherited = r.Inherited || r.row.Member != nil && *r.row.Member != r.writer
+		hasMoved := r.row.Member != nil && *r.row.Member != r.writer
+		r.row.Load.Inherited = r.Inherited || hasMoved
 	}
 	addMemberLoads(group, newest)
 }
@@ -122,7 +123,8 @@ func addMemberLoads(group *Group, newest map[string]memberbytes.Load) {
 		}
 		sum := sums[*row.Member]
 		if row.Load != nil {
-			if sum.Demand += row.Load.Demand; row.Load.Inherited && !row.Load.Stale {
+			sum.Demand += row.Load.Demand
+			if row.Load.Inherited && !row.Load.Stale {
 				sum.Inherited++
 			}
 		} else {

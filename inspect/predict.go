@@ -42,7 +42,10 @@ func (in *Inspector) PredictRolling(ctx context.Context, steps ...predict.Step) 
 func predicted[T any](ctx context.Context, in *Inspector, run func(predict.Cluster) (T, []predict.Idle, error)) (Answer[T], error) {
 	answer := newAnswer[T]()
 	state, err := in.ElectionState(ctx)
-	answer.ClusterID, answer.ObservedAt, answer.Warnings, answer.Errors = state.ClusterID, state.ObservedAt, state.Warnings, state.Errors
+	answer.ClusterID = state.ClusterID
+	answer.ObservedAt = state.ObservedAt
+	answer.Warnings = state.Warnings
+	answer.Errors = state.Errors
 	if err != nil {
 		return answer, err
 	}

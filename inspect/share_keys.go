@@ -49,7 +49,9 @@ func parseShareKey(text string) (shareKey, *Problem) {
 	if err != nil || partition < 0 {
 		return key, bad
 	}
-	key.group, key.topic, key.partition = parts[0], parts[1], int32(partition)
+	key.group = parts[0]
+	key.topic = parts[1]
+	key.partition = int32(partition)
 	if id, err := base64.RawURLEncoding.Strict().DecodeString(key.topic); err == nil && len(id) == 16 {
 		key.topicID = (*[16]byte)(id)
 	}

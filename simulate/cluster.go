@@ -243,10 +243,15 @@ func (c *Cluster) findCoordinator(frame []byte) []byte {
 	broker := c.coordinator
 	c.mu.Unlock()
 	response := request.ResponseKind().(*kmsg.FindCoordinatorResponse)
-	response.NodeID, response.Host, response.Port = broker, "localhost", firstPort+broker
+	response.NodeID = broker
+	response.Host = "localhost"
+	response.Port = firstPort + broker
 	for _, group := range request.CoordinatorKeys {
 		found := kmsg.NewFindCoordinatorResponseCoordinator()
-		found.Key, found.NodeID, found.Host, found.Port = group, broker, response.Host, response.Port
+		found.Key = group
+		found.NodeID = broker
+		found.Host = response.Host
+		found.Port = response.Port
 		response.Coordinators = append(response.Coordinators, found)
 	}
 	return appendResponse(frame, response)

@@ -94,7 +94,9 @@ func newOwnerLedger(t *T) *ownerLedger {
 func (l *ownerLedger) add(k *checkedHandler) *checkedHandler {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	k.ledger, k.Opened, l.handlers = l, time.Now(), append(l.handlers, k)
+	k.ledger = l
+	k.Opened = time.Now()
+	l.handlers = append(l.handlers, k)
 	l.t.Logf("%s has opened %s", k.Host, k.Partition)
 	return k
 }
@@ -146,7 +148,8 @@ func (k *checkedHandler) enter(method string, check func() (problem string)) (le
 	default:
 		problem = check()
 	}
-	if k.calling = method; problem != "" {
+	k.calling = method
+	if problem != "" {
 		l.t.Errorf("%s calls %s for %s %s", k.Host, method, k.resource, problem)
 	}
 	return func() {
@@ -162,7 +165,9 @@ func (k *checkedHandler) Start(ctx context.Context, fence member.FencingToken) (
 	defer k.enter("Start", func() string {
 		l.t.Logf("%s starts %s with the token %d", k.Host, k.Partition, fence.Number)
 		other, highest := l.running[k.Host+k.resource], l.highest[k.resource]
-		k.Token, k.owning, l.running[k.Host+k.resource] = fence.Number, ctx, k
+		k.Token = fence.Number
+		k.owning = ctx
+		l.running[k.Host+k.resource] = k
 		switch {
 		case !k.Started.IsZero():
 			return "again after it succeeded, want once"
@@ -182,7 +187,8 @@ func (k *checkedHandler) Start(ctx context.Context, fence member.FencingToken) (
 	if !k.host.killed() {
 		k.host.c.handling.begin(alive, k.resource, k.Host)
 	}
-	if offset = member.Committed; k.script.Start != nil {
+	offset = member.Committed
+	if k.script.Start != nil {
 		offset, err = k.script.Start(alive, k.Partition)
 	}
 	if err == nil {
@@ -209,7 +215,9 @@ func (k *checkedHandler) Close(ctx context.Context, cause error) (err error) {
 	l := k.ledger
 	defer k.enter("Close", func() string {
 		l.t.Logf("%s closes %s: %v", k.Host, k.Partition, cause)
-		k.Closed, k.Cause, k.Canceled = time.Now(), cause, ctx.Err() != nil
+		k.Closed = time.Now()
+		k.Cause = cause
+		k.Canceled = ctx.Err() != nil
 		switch lost := errors.Is(cause, member.ErrLost); {
 		case k.Started.IsZero() != errors.Is(cause, member.ErrNotStarted):
 			return fmt.Sprintf("with the cause %q after a Start at %v, want ErrNotStarted if and only if it never started", cause, k.Started)

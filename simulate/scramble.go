@@ -157,7 +157,10 @@ func (c *Cluster) scrambleConfig(cfg *member.Config) {
 
 // cloneEvent returns a copy that shares only the error with e.
 func cloneEvent(e member.Event) member.Event {
-	e.Topics, e.Causes, e.Data, e.Loads = slices.Clone(e.Topics), slices.Clone(e.Causes), slices.Clone(e.Data), slices.Clone(e.Loads)
+	e.Topics = slices.Clone(e.Topics)
+	e.Causes = slices.Clone(e.Causes)
+	e.Data = slices.Clone(e.Data)
+	e.Loads = slices.Clone(e.Loads)
 	e.Assigned = slices.Clone(e.Assigned)
 	for i, topic := range e.Assigned {
 		e.Assigned[i].Partitions = slices.Clone(topic.Partitions)

@@ -66,10 +66,11 @@ func solve(problem wire.Problem, result *wire.Result) error {
 		}
 		begin := time.Now()
 		rounds := problem.WarmUp + max(problem.Repeat, 1)
-		inBudget := func() bool {
-			return problem.BudgetMillis == 0 || time.Since(begin).Milliseconds() < problem.BudgetMillis
+		wantsMore := func() bool {
+			inBudget := problem.BudgetMillis == 0 || time.Since(begin).Milliseconds() < problem.BudgetMillis
+			return len(result.ElapsedNs) < rounds && inBudget
 		}
-		for len(result.ElapsedNs) == 0 || len(result.ElapsedNs) < rounds && inBudget() {
+		for len(result.ElapsedNs) == 0 || wantsMore() {
 			plan, err := peer.Ready(problem.Group)
 			if err != nil {
 				return err

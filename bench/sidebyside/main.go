@@ -130,7 +130,10 @@ func run(quick bool, only part, limit, cutOff time.Duration, images string) erro
 	}
 	seen := results{Command: "make -C bench full", Machine: here, CutOff: cutOff, Quick: quick}
 	if quick {
-		l.deadline, l.cutOff, l.repeat, l.budget = begin.Add(150*time.Second), 10*time.Second, 3, 2*time.Second
+		l.deadline = begin.Add(150 * time.Second)
+		l.cutOff = 10 * time.Second
+		l.repeat = 3
+		l.budget = 2 * time.Second
 		seen.Command, seen.CutOff = "make -C bench quick", l.cutOff
 	}
 	var before results

@@ -159,7 +159,8 @@ func timeTicks(low, high float64) (ticks []plot.Tick) {
 		for n := 1.0; n < 10; n++ {
 			if at := value * n; at >= low && at <= high {
 				tick := plot.Tick{Value: at}
-				if n == 1 || high < 100*low && (n == 2 || n == 5) {
+				labelsMultiple := high < 100*low && (n == 2 || n == 5)
+				if n == 1 || labelsMultiple {
 					tick.Label = fmt.Sprintf("%.4g ms", at)
 					if at > 999 {
 						tick.Label = fmt.Sprintf("%.4g s", at/1e3)

@@ -169,7 +169,10 @@ func (r *runner) measure(ctx context.Context, step string, g assign.Group, warmU
 	warm := result.ElapsedNs[min(warmUp, len(result.ElapsedNs)/2):]
 	slices.Sort(warm)
 	m := r.describe(step, g, target)
-	m.Runs, m.Median, m.Min, m.Max = len(warm), time.Duration(warm[len(warm)/2]), time.Duration(warm[0]), time.Duration(warm[len(warm)-1])
+	m.Runs = len(warm)
+	m.Median = time.Duration(warm[len(warm)/2])
+	m.Min = time.Duration(warm[0])
+	m.Max = time.Duration(warm[len(warm)-1])
 	m.Allocs, m.Bytes = result.Allocs, result.Bytes
 	if step == fromScratch {
 		m.Cold = time.Duration(result.ElapsedNs[0])
@@ -180,7 +183,9 @@ func (r *runner) measure(ctx context.Context, step string, g assign.Group, warmU
 // roll simulates a rolling restart of ten members. Each leaves and rejoins with a new ID, causing
 // two rebalances. Times and moves are totals over all twenty rebalances.
 func (r *runner) roll(ctx context.Context) (measurement, error) {
-	g, total, last := r.settled, measurement{}, assign.Assignment(nil)
+	g := r.settled
+	var total measurement
+	var last assign.Assignment
 	rebalance := func(next assign.Group, generation int32) error {
 		result, err := r.solve(ctx, wire.Problem{ID: rolling, Group: next, Assignors: []string{r.assignor}})
 		if err != nil {
@@ -213,7 +218,12 @@ func (r *runner) roll(ctx context.Context) (measurement, error) {
 		}
 	}
 	m := r.describe(rolling, g, last)
-	m.Runs, m.Median, m.Min, m.Max, m.Allocs, m.Bytes = 1, total.Median, total.Median, total.Median, total.Allocs, total.Bytes
+	m.Runs = 1
+	m.Median = total.Median
+	m.Min = total.Median
+	m.Max = total.Median
+	m.Allocs = total.Allocs
+	m.Bytes = total.Bytes
 	m.Stats.MovedPartitions, m.Stats.MovedWeight = total.Stats.MovedPartitions, total.Stats.MovedWeight
 	return m, nil
 }

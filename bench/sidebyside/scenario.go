@@ -143,7 +143,9 @@ func without(g assign.Group, n int) (assign.Group, assign.Member) {
 
 // joined returns g plus a copy of m that has the given ID and owns nothing.
 func joined(g assign.Group, m assign.Member, id string) assign.Group {
-	m.ID, m.Owned, m.Generation = id, nil, 0
+	m.ID = id
+	m.Owned = nil
+	m.Generation = 0
 	members := make([]assign.Member, 0, len(g.Members)+1)
 	return assign.Group{Members: append(append(members, g.Members...), m), Topics: g.Topics}
 }

@@ -377,7 +377,11 @@ func (a *Actor) observe(ctx context.Context, rows []*Election, answer *inspect.A
 				row.To = leader
 			}
 			// Any change of leader ends the wait, even an unpredicted one.
-			pending = pending || row.Done && row.Result == predict.ElectionDone && (!ok || !same(leader, row.Predicted) && same(leader, row.From))
+			isUnchanged := !same(leader, row.Predicted) && same(leader, row.From)
+			wasElected := row.Done && row.Result == predict.ElectionDone
+			if wasElected && (!ok || isUnchanged) {
+				pending = true
+			}
 		}
 		if !pending {
 			a.warnUnpredicted(rows, answer)
@@ -413,5 +417,8 @@ func withTimeout(ctx context.Context, limit time.Duration) (context.Context, con
 }
 
 func same(a, b *int32) bool {
-	return a == nil && b == nil || a != nil && b != nil && *a == *b
+	if a == nil || b == nil {
+		return a == b
+	}
+	return *a == *b
 }

@@ -116,9 +116,13 @@ func (p *pauser) rebalance(ctx context.Context) (memberbytes.PauseAnswer, error)
 	if err != nil {
 		return memberbytes.PauseAnswer{}, err
 	}
-	p.id, p.generation, p.leads = joined.MemberID, joined.Generation, joined.LeaderID == joined.MemberID
+	p.id = joined.MemberID
+	p.generation = joined.Generation
+	p.leads = joined.LeaderID == joined.MemberID
 	req := kmsg.NewPtrSyncGroupRequest()
-	req.Group, req.MemberID, req.Generation = p.group, p.id, p.generation
+	req.Group = p.group
+	req.MemberID = p.id
+	req.Generation = p.generation
 	req.ProtocolType, req.Protocol = &p.protocolType, &p.protocol
 	var reply memberbytes.PauseAnswer
 	if p.leads {
@@ -142,12 +146,16 @@ func (p *pauser) rebalance(ctx context.Context) (memberbytes.PauseAnswer, error)
 // join sends JoinGroup, and repeats it after MEMBER_ID_REQUIRED.
 func (p *pauser) join(ctx context.Context) (*kmsg.JoinGroupResponse, error) {
 	meta := kmsg.NewConsumerMemberMetadata()
-	meta.Version, meta.Generation, meta.UserData = 3, -1, memberbytes.PauseNote{Asks: memberbytes.PauseVersion}.Encode()
+	meta.Version = 3
+	meta.Generation = -1
+	meta.UserData = memberbytes.PauseNote{Asks: memberbytes.PauseVersion}.Encode()
 	protocol := kmsg.NewJoinGroupRequestProtocol()
 	protocol.Name, protocol.Metadata = p.protocol, meta.AppendTo(nil)
 	for {
 		req := kmsg.NewPtrJoinGroupRequest()
-		req.Group, req.MemberID, req.ProtocolType = p.group, p.id, p.protocolType
+		req.Group = p.group
+		req.MemberID = p.id
+		req.ProtocolType = p.protocolType
 		req.SessionTimeoutMillis, req.RebalanceTimeoutMillis = int32(pauseSession.Milliseconds()), int32(pauseRebalance.Milliseconds())
 		req.Protocols = append(req.Protocols, protocol)
 		req.Reason = kmsg.StringPtr("to change the group's offsets")
@@ -185,7 +193,9 @@ func (p *pauser) emptyAssignment(members []kmsg.JoinGroupResponseMember) (member
 // heartbeat returns an error if the generation has ended.
 func (p *pauser) heartbeat(ctx context.Context) error {
 	req := kmsg.NewPtrHeartbeatRequest()
-	req.Group, req.MemberID, req.Generation = p.group, p.id, p.generation
+	req.Group = p.group
+	req.MemberID = p.id
+	req.Generation = p.generation
 	resp, err := request(ctx, req.RequestWith, p.client)
 	if err != nil {
 		return err
@@ -221,7 +231,9 @@ func (p *pauser) commitOffsets(ctx context.Context, offsets kadm.Offsets) (map[p
 		return nil, err
 	}
 	req := kmsg.NewPtrOffsetCommitRequest()
-	req.Group, req.MemberID, req.Generation = p.group, p.id, p.generation
+	req.Group = p.group
+	req.MemberID = p.id
+	req.Generation = p.generation
 	names := map[[16]byte]string{}
 	for name, partitions := range offsets {
 		topic := kmsg.NewOffsetCommitRequestTopic()
@@ -229,7 +241,10 @@ func (p *pauser) commitOffsets(ctx context.Context, offsets kadm.Offsets) (map[p
 		names[topic.TopicID] = name
 		for number, o := range partitions {
 			partition := kmsg.NewOffsetCommitRequestTopicPartition()
-			partition.Partition, partition.Offset, partition.LeaderEpoch, partition.Metadata = number, o.At, o.LeaderEpoch, &o.Metadata
+			partition.Partition = number
+			partition.Offset = o.At
+			partition.LeaderEpoch = o.LeaderEpoch
+			partition.Metadata = &o.Metadata
 			topic.Partitions = append(topic.Partitions, partition)
 		}
 		req.Topics = append(req.Topics, topic)

@@ -69,9 +69,11 @@ func (a *Actor) PreviewRemoveMembers(ctx context.Context, group string, members 
 		}
 		m := found.Members[at]
 		if !slices.ContainsFunc(answer.Data.Members, func(r RemovedMember) bool { return r.ID == m.ID }) {
+			inClassicGroup := found.Type == nil || *found.Type == "classic"
+			isClassicMember := m.Classic != nil && *m.Classic
 			answer.Data.Members = append(answer.Data.Members, RemovedMember{
 				ID: m.ID, Instance: m.Instance, ClientID: m.ClientID, Host: m.Host,
-				classic: found.Type == nil || *found.Type == "classic" || m.Classic != nil && *m.Classic,
+				classic: inClassicGroup || isClassicMember,
 			})
 		}
 	}
@@ -135,7 +137,10 @@ func (a *Actor) leaveClassic(ctx context.Context, group string, m RemovedMember)
 // leaveConsumer sends a KIP-848 leave heartbeat on behalf of the member.
 func (a *Actor) leaveConsumer(ctx context.Context, group string, m RemovedMember) error {
 	req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
-	req.Group, req.MemberID, req.InstanceID, req.MemberEpoch = group, m.ID, m.Instance, -1
+	req.Group = group
+	req.MemberID = m.ID
+	req.InstanceID = m.Instance
+	req.MemberEpoch = -1
 	resp, err := req.RequestWith(ctx, a.client)
 	if err != nil {
 		return err

@@ -134,8 +134,11 @@ func readCSV(row string, separator rune) ([]string, error) {
 // add reads one row. Its error continues the words "line N".
 func (f *offsetFile) add(number int, line string) error {
 	trimmed := strings.TrimSpace(line)
-	if strings.Trim(trimmed, ",; \t\"") == "" || trimmed[0] == '#' || f.columns == nil && strings.HasPrefix(trimmed, "sep=") {
-		return nil // Excel's sep= line names the separator, which is detected anyway
+	isBlank := strings.Trim(trimmed, ",; \t\"") == ""
+	// Excel's sep= line names the separator, which is detected anyway.
+	namesSeparator := f.columns == nil && strings.HasPrefix(trimmed, "sep=")
+	if isBlank || trimmed[0] == '#' || namesSeparator {
+		return nil
 	}
 	cells, delimited, err := splitRow(line)
 	if err != nil || len(cells) == 0 {
@@ -210,7 +213,10 @@ func splitRow(line string) (cells []string, delimited bool, err error) {
 		return nil, false, fmt.Errorf("is not CSV: %w", invalid.Err)
 	}
 	words := strings.Fields(line)
-	if delimited = len(withoutPadding(cells)) >= 3 || len(words) < 3 && len(cells) > 0; !delimited {
+	isCompleteRow := len(withoutPadding(cells)) >= 3
+	wordsAreNoBetter := len(words) < 3 && len(cells) > 0
+	delimited = isCompleteRow || wordsAreNoBetter
+	if !delimited {
 		cells = words
 	}
 	for i := range cells {

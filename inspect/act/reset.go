@@ -192,7 +192,8 @@ func (p *PartitionReset) aim(offset int64) []inspect.Problem {
 
 // clamp replaces an out-of-range target with the nearest offset, and returns a warning if it did.
 func (p *PartitionReset) clamp() []inspect.Problem {
-	if p.To == nil || p.To.Offset >= p.Start && p.To.Offset <= p.End {
+	outOfRange := p.To != nil && (p.To.Offset < p.Start || p.To.Offset > p.End)
+	if !outOfRange {
 		return nil
 	}
 	wanted := *p.To

@@ -67,7 +67,9 @@ func (a *Actor) Reset(ctx context.Context, plan inspect.Answer[*Reset], save fun
 	for _, row := range answer.Data.Partitions {
 		// Compare the metadata too: it may hold a newer fencing token, which must
 		// not be overwritten.
-		if now := offsetIn(committed, row.TopicPartition); !isCommitted(committed, row.TopicPartition, row.From) || now != nil && now.Metadata != row.From.Metadata {
+		current := offsetIn(committed, row.TopicPartition)
+		isUnchanged := isCommitted(committed, row.TopicPartition, row.From) && (current == nil || current.Metadata == row.From.Metadata)
+		if !isUnchanged {
 			return reject(answer, inspect.Problem{
 				Code: CodeOffsetsMoved, Target: nameOf(row.TopicPartition),
 				Message: fmt.Sprintf("cannot %s: it committed in %s since the plan was made; nothing was changed; stop the committing client and make a new plan", doing, nameOf(row.TopicPartition)),

@@ -100,7 +100,9 @@ func (a *Actor) signOfStreams(ctx context.Context, group inspect.Group, committe
 // group consumes repartition topics, but never changelogs.
 func internalTopics(application string, topics []string, consumed map[string]bool) []string {
 	return slices.DeleteFunc(topics, func(topic string) bool {
-		return !strings.HasPrefix(topic, application+"-") ||
-			!(strings.HasSuffix(topic, "-repartition") && consumed[topic]) && !(strings.HasSuffix(topic, "-changelog") && !consumed[topic])
+		isRepartition := strings.HasSuffix(topic, "-repartition") && consumed[topic]
+		isChangelog := strings.HasSuffix(topic, "-changelog") && !consumed[topic]
+		isInternal := strings.HasPrefix(topic, application+"-") && (isRepartition || isChangelog)
+		return !isInternal
 	})
 }

@@ -218,7 +218,9 @@ func (r *reader) member(g inspect.Group, m inspect.Member) assign.Member {
 		member.Rack = *m.Rack
 	}
 	if m.Traits != nil {
-		member.Capacity, member.Labels, member.Draining = m.Traits.Capacity, m.Traits.Labels, m.Traits.Draining
+		member.Capacity = m.Traits.Capacity
+		member.Labels = m.Traits.Labels
+		member.Draining = m.Traits.Draining
 		member.MaxPartitions, member.MaxWeight = m.Traits.MaxPartitions, m.Traits.MaxWeight
 	}
 	if g.Generation != nil {

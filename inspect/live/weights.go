@@ -33,7 +33,8 @@ func fill(g assign.Group, weights knownWeights, estimate func(topic string, unkn
 		var unknown []int32
 		for p := range t.Partitions {
 			weight, ok := weights[t.Name][p]
-			if t.Weights[p] = weight; !ok {
+			t.Weights[p] = weight
+			if !ok {
 				unknown = append(unknown, p)
 			}
 		}

@@ -149,7 +149,10 @@ func (g *group) update(found inspect.Group, at time.Time, hasCommits bool) bool 
 	if found.Lag == nil {
 		return false
 	}
-	g.lost, g.uncommitted, g.unknown, g.unseen = 0, found.Lag.Uncommitted, found.Lag.Unknown, 0
+	g.lost = 0
+	g.uncommitted = found.Lag.Uncommitted
+	g.unknown = found.Lag.Unknown
+	g.unseen = 0
 	isStable := found.State != nil && *found.State == "Stable"
 	moved := false
 	var lostIn *time.Duration
@@ -167,7 +170,10 @@ func (g *group) update(found inspect.Group, at time.Time, hasCommits bool) bool 
 			if before != nil && !isStable { // subscriptions are unknown while it rebalances or is empty
 				now.unsubscribed = before.unsubscribed
 			}
-			moved = moved || g.counted && (before == nil || !sameOffset(before.committed, now.committed))
+			isNewCommit := before == nil || !sameOffset(before.committed, now.committed)
+			if g.counted && isNewCommit {
+				moved = true
+			}
 			if now.unsubscribed {
 				break
 			}
@@ -192,7 +198,8 @@ func (g *group) update(found inspect.Group, at time.Time, hasCommits bool) bool 
 	if lostIn != nil || whole {
 		g.lostIn = lostIn
 	}
-	if g.counted = true; moved {
+	g.counted = true
+	if moved {
 		g.progress++
 	}
 	return whole

@@ -26,7 +26,8 @@ type warmUpKey struct {
 
 // update stores a polled group. Members report nothing during a rebalance, so the values then stay.
 func (m *memberGauges) update(found inspect.Group, at time.Time, hasCommits bool) {
-	if found.Members == nil || len(found.Members) > 0 && (found.State == nil || *found.State != "Stable") {
+	isRebalancing := len(found.Members) > 0 && (found.State == nil || *found.State != "Stable")
+	if found.Members == nil || isRebalancing {
 		return
 	}
 	now := memberGauges{}

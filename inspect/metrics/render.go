@@ -283,10 +283,13 @@ func renderPartitions(t *text, partitions []partitionRow, now time.Time) {
 	// These series take the place of stalls, which unsubscribed partitions do not have.
 	t.metric("groupkit_topic_unsubscribed_lag", gauge, "Lag in a topic for which the group has committed offsets, but to which none of its members subscribes.")
 	for i := 0; i < len(partitions); {
-		first, lag, unsubscribed := partitions[i], int64(0), false
+		first := partitions[i]
+		lag := int64(0)
+		unsubscribed := false
 		for ; i < len(partitions) && partitions[i].group == first.group && partitions[i].topic == first.topic; i++ {
 			if p := partitions[i].partition; p != nil && p.unsubscribed {
-				lag, unsubscribed = lag+p.lag, true
+				lag += p.lag
+				unsubscribed = true
 			}
 		}
 		if unsubscribed {

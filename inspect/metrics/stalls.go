@@ -42,7 +42,10 @@ func transactionLabel(t *watch.Transaction) string {
 func (g *group) stalls() map[partitionKey]stall {
 	current := make(map[partitionKey]stall, len(g.stalled))
 	for key, s := range g.stalled {
-		if p := g.partitions[key]; p == nil && s.uncommitted || p != nil && p.lag > 0 && !p.unsubscribed {
+		p := g.partitions[key]
+		stillUncommitted := p == nil && s.uncommitted
+		stillLagging := p != nil && p.lag > 0 && !p.unsubscribed
+		if stillUncommitted || stillLagging {
 			current[key] = s
 		}
 	}

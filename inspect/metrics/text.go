@@ -29,7 +29,10 @@ type text struct {
 // metric starts a metric. Its header is written with the first sample, so a
 // metric without samples is omitted.
 func (t *text) metric(name, kind, help string) {
-	t.name, t.kind, t.help, t.started = name, kind, help, false
+	t.name = name
+	t.kind = kind
+	t.help = help
+	t.started = false
 }
 
 var helpEscapes = strings.NewReplacer(`\`, `\\`, "\n", `\n`)

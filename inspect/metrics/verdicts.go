@@ -55,7 +55,9 @@ func (e *Exporter) toExplain(now time.Time) (name string, rebalances int) {
 		settled := now.Sub(g.rebalancedAt) >= settledAfter
 		overdue := now.Sub(g.unexplainedSince) >= explainedAgain && now.Sub(g.explainedAt) >= explainedAgain
 		if fresh > most && !g.excluded && (settled || overdue) {
-			name, rebalances, most = g.name, g.rebalances, fresh
+			name = g.name
+			rebalances = g.rebalances
+			most = fresh
 		}
 	}
 	return name, rebalances
@@ -76,7 +78,9 @@ func (e *Exporter) applyDiagnosis(name string, rebalances int, began time.Time, 
 	if g == nil {
 		return
 	}
-	g.explained, g.explainedAt, g.verdict = rebalances, began, noVerdict
+	g.explained = rebalances
+	g.explainedAt = began
+	g.verdict = noVerdict
 	if g.rebalances > rebalances {
 		g.unexplainedSince = began
 	}

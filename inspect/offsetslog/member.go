@@ -38,8 +38,12 @@ func DecodeGeneration(value []byte) (*Generation, error) {
 			return nil, errTruncated
 		}
 		decoded, _ := ReadMember(wire.OrEmpty(generation.ProtocolType), wire.OrEmpty(generation.Assignor), subscription, assignment)
-		member.Rack, member.Traits, member.Resetting = decoded.Rack, decoded.Traits, decoded.Resetting
-		member.Topics, member.Owned, member.Assigned = decoded.Topics, decoded.Owned, decoded.Assigned
+		member.Rack = decoded.Rack
+		member.Traits = decoded.Traits
+		member.Resetting = decoded.Resetting
+		member.Topics = decoded.Topics
+		member.Owned = decoded.Owned
+		member.Assigned = decoded.Assigned
 		member.WarmUps, member.LoadRebalances = decoded.WarmUps, decoded.LoadRebalances
 		generation.Members = append(generation.Members, member)
 		if IsElection(wire.OrEmpty(generation.ProtocolType)) {

@@ -36,7 +36,9 @@ func readWarmUps(subscription, userData []byte) (all []watch.WarmUp) {
 		for _, i := range slices.Sorted(maps.Keys(byReport)) {
 			w := watch.WarmUp{Partitions: byReport[i].Sorted(), Timeout: timeout}
 			if i >= 0 {
-				w.Since, w.Ready, w.Failing = wire.TimeOf(reports[i].Since), reports[i].Ready, reports[i].Failing
+				w.Since = wire.TimeOf(reports[i].Since)
+				w.Ready = reports[i].Ready
+				w.Failing = reports[i].Failing
 			}
 			all = append(all, w)
 		}

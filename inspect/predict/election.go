@@ -83,7 +83,11 @@ func (t electionContext) alter(s state, targetISR []int32, kind election, crashe
 // choose models PartitionChangeBuilder.electLeader.
 func (t electionContext) choose(s state, isr, elr []int32, kind election) (int32, Rule) {
 	valid := func(replica int32) bool {
-		return (slices.Contains(isr, replica) || len(isr) == 0 && slices.Contains(elr, replica)) && t.alive(replica)
+		candidates := isr
+		if len(isr) == 0 {
+			candidates = elr
+		}
+		return slices.Contains(candidates, replica) && t.alive(replica)
 	}
 	clean := func(replica int32) Rule {
 		if slices.Contains(isr, replica) {

@@ -251,7 +251,10 @@ func (s *simulation) after() Cluster {
 	after.Partitions = slices.Clone(after.Partitions)
 	for i := range after.Partitions {
 		p, one := &after.Partitions[i], s.partitions[i].states[0]
-		p.Leader, p.ISR, p.ELR, p.LastKnownELR = one.leader, one.isr, one.elr, one.last
+		p.Leader = one.leader
+		p.ISR = one.isr
+		p.ELR = one.elr
+		p.LastKnownELR = one.last
 	}
 	if s.controllerFailed {
 		after.Controller = nil // unpredictable with several candidates

@@ -202,7 +202,9 @@ func (s *simulation) takeDown(nodes []int32, handOver bool) {
 	var ended []int32
 	for _, node := range nodes {
 		if b := s.brokers[node]; b != nil && !b.Down {
-			b.Down, b.Stale, b.Clean = true, false, handOver
+			b.Down = true
+			b.Stale = false
+			b.Clean = handOver
 			if !b.Fenced {
 				ended = append(ended, node)
 			}

@@ -98,7 +98,10 @@ func less(a, b []int32) []int32 {
 }
 
 func same(a, b *int32) bool {
-	return a == nil && b == nil || a != nil && b != nil && *a == *b
+	if a == nil || b == nil {
+		return a == b
+	}
+	return *a == *b
 }
 
 // migrationState holds the fields whose change is a migration event. It
@@ -115,7 +118,9 @@ func migrationOf(c inspect.Controller) migrationState {
 		return state
 	}
 	if m := c.ZooKeeper.Migration; m != nil {
-		state.stage, state.controller, state.atEpoch = m.Stage, orNone(m.Controller), orNone(m.ControllerEpoch)
+		state.stage = m.Stage
+		state.controller = orNone(m.Controller)
+		state.atEpoch = orNone(m.ControllerEpoch)
 	}
 	if c.ZooKeeper.KRaftEpoch != nil {
 		state.claimed, state.claimedEpoch = orNone(c.Node), *c.ZooKeeper.KRaftEpoch

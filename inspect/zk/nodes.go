@@ -136,7 +136,10 @@ func readMigration(n node) (*inspect.Migration, error) {
 		Offset   int64 `json:"kraft_metadata_offset"`
 		LogEpoch int32 `json:"kraft_metadata_epoch"`
 	}
-	m.ID, m.Epoch, m.Offset, m.LogEpoch = -1, -1, -1, -1
+	m.ID = -1
+	m.Epoch = -1
+	m.Offset = -1
+	m.LogEpoch = -1
 	if err := json.Unmarshal(n.content, &m); err != nil {
 		return nil, err
 	}

@@ -78,7 +78,9 @@ func (w *watch) run(ctx context.Context) error {
 		case err != nil && !begun:
 			return err
 		case err != nil:
-			w.controller, w.brokers, w.migration = nil, nil, nil
+			w.controller = nil
+			w.brokers = nil
+			w.migration = nil
 			if connected {
 				connected = false
 				p := w.problem(ctx, err)

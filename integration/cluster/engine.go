@@ -84,7 +84,8 @@ func isLocal(address string) bool {
 		return true
 	case "tcp", "http", "https":
 		ip, err := netip.ParseAddr(parsed.Hostname())
-		return parsed.Hostname() == "localhost" || err == nil && ip.IsLoopback()
+		isLoopback := err == nil && ip.IsLoopback()
+		return parsed.Hostname() == "localhost" || isLoopback
 	default:
 		return false
 	}

@@ -13,7 +13,9 @@ import (
 // fetch per member and tick, and overload a small machine.
 func createTopic(ctx context.Context, client *kgo.Client, name string, broker int32) error {
 	topic := kmsg.NewCreateTopicsRequestTopic()
-	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, -1, -1
+	topic.Topic = name
+	topic.NumPartitions = -1
+	topic.ReplicationFactor = -1
 	for partition := range int32(partitions) {
 		assignment := kmsg.NewCreateTopicsRequestTopicReplicaAssignment()
 		assignment.Partition = partition

@@ -63,7 +63,8 @@ func (l load) streams(seed uint64) []stream {
 	var shares [partitions]float64
 	var sum, capacity float64
 	for p := range shares {
-		if shares[p] = 1; l.rate || l.cost {
+		shares[p] = 1
+		if l.rate || l.cost {
 			shares[p] = min(math.Exp(1.2*random.NormFloat64()), 8)
 		}
 		sum += shares[p]

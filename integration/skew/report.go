@@ -44,7 +44,8 @@ func (g *group) result(began time.Time, settle, length time.Duration) (r result)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, at := range g.moves {
-		if r.moves++; at.Sub(began) >= settle {
+		r.moves++
+		if at.Sub(began) >= settle {
 			r.lateMoves++
 		}
 	}

@@ -68,7 +68,9 @@ func each(run func(context.Context, *seat) error) func(context.Context, []*seat)
 }
 
 func autoBalance(_ *seat, config *member.Config) {
-	config.AutoBalance, config.Concurrency, config.MaxBatch = true, 1, maxBatch
+	config.AutoBalance = true
+	config.Concurrency = 1
+	config.MaxBatch = maxBatch
 }
 
 // production is the configuration of docs/start/production-checklist.md with AutoBalance. Concurrency is the

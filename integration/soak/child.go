@@ -364,7 +364,9 @@ func (s *child) generation() int32 {
 // commit commits with a stale member ID and generation, and returns the response code.
 func (s *child) commit(id string, generation int32) string {
 	req := kmsg.NewPtrOffsetCommitRequest()
-	req.Group, req.MemberID, req.Generation = s.cfg.Group, id, generation
+	req.Group = s.cfg.Group
+	req.MemberID = id
+	req.Generation = generation
 	topic, partition := kmsg.NewOffsetCommitRequestTopic(), kmsg.NewOffsetCommitRequestTopicPartition()
 	topic.Topic = s.cfg.Topic
 	topic.Partitions = append(topic.Partitions, partition)

@@ -111,7 +111,8 @@ func newGroup(t *testing.T, c *cluster.Cluster, of groupKind) *soakGroup {
 func (s *soakGroup) start() *childProcess {
 	s.t.Helper()
 	s.next++
-	runs := s.kind == mixedKind && s.next%2 == 1 || s.kind == kip848Kind
+	isOddInMixedGroup := s.kind == mixedKind && s.next%2 == 1
+	runs := s.kind == kip848Kind || isOddInMixedGroup
 	p := startProcess(s.t, processConfig{
 		Process: s.next, Seeds: s.c.Seeds(), Group: s.group, Topic: s.topic, Run: runs, KIP848: s.kind == kip848Kind,
 		Ledger: s.ledger.Listener.Addr().String(),

@@ -39,7 +39,9 @@ func CrashWithCoordinator(t *testing.T, c *cluster.Cluster) {
 	s := newGroup(t, c, kip848Kind)
 	stop := s.startProducer()
 	defer stop()
-	dead, asleep, stays := s.processes[1], s.processes[2], s.processes[3]
+	dead := s.processes[1]
+	asleep := s.processes[2]
+	stays := s.processes[3]
 	s.awaitHandling(0, dead, asleep, stays)
 	s.startLongCall(asleep, harness.Patience)
 
@@ -64,10 +66,14 @@ func CrashWithCoordinator(t *testing.T, c *cluster.Cluster) {
 		found, ok := s.ledger.Last(func(e *harness.Entry) bool {
 			return e.Kind == harness.HandlerResumed && e.Process == asleep.number && e.At > since
 		})
-		if ok && (!found.Canceled || found.Commit != kerr.UnknownMemberID.Message && found.Commit != kerr.StaleMemberEpoch.Message) {
+		if !ok {
+			return false, ""
+		}
+		isRejected := found.Commit == kerr.UnknownMemberID.Message || found.Commit == kerr.StaleMemberEpoch.Message
+		if !found.Canceled || !isRejected {
 			t.Errorf("after the pause: got context canceled=%t and commit response %q, want true and a rejection", found.Canceled, found.Commit)
 		}
-		return ok, ""
+		return true, ""
 	})
 	s.replace(dead)
 	woken := harness.Clock()

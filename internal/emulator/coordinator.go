@@ -159,7 +159,9 @@ func (c *Cluster) setLeader(name string, response *kmsg.JoinGroupResponse) {
 	}
 	for _, key := range g.current.members {
 		member := kmsg.NewJoinGroupResponseMember()
-		member.MemberID, member.InstanceID, member.ProtocolMetadata = members[key].MemberID, members[key].InstanceID, g.subscription(key)
+		member.MemberID = members[key].MemberID
+		member.InstanceID = members[key].InstanceID
+		member.ProtocolMetadata = g.subscription(key)
 		response.Members = append(response.Members, member)
 	}
 }
@@ -252,12 +254,17 @@ func (g *group) metadataRecord(name string, partition int32, members map[string]
 	key := kmsg.NewGroupMetadataKey()
 	key.Version, key.Group = 2, name
 	value := kmsg.NewGroupMetadataValue()
-	value.Version, value.Generation, value.CurrentStateTimestamp = 3, g.current.generation, time.Now().UnixMilli()
+	value.Version = 3
+	value.Generation = g.current.generation
+	value.CurrentStateTimestamp = time.Now().UnixMilli()
 	value.ProtocolType, value.Protocol = g.joins[g.current.leader].ProtocolType, kmsg.StringPtr(g.current.protocol)
 	value.Leader = kmsg.StringPtr(members[g.current.leader].MemberID)
 	for _, k := range g.current.members {
 		m := kmsg.NewGroupMetadataValueMember()
-		m.MemberID, m.InstanceID, m.ClientID, m.ClientHost = members[k].MemberID, members[k].InstanceID, members[k].ClientID, clientHost
+		m.MemberID = members[k].MemberID
+		m.InstanceID = members[k].InstanceID
+		m.ClientID = members[k].ClientID
+		m.ClientHost = clientHost
 		m.SessionTimeoutMillis, m.RebalanceTimeoutMillis = g.joins[k].SessionTimeoutMillis, g.joins[k].RebalanceTimeoutMillis
 		m.Subscription = g.subscription(k)
 		for _, assigned := range g.current.assignment {

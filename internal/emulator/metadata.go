@@ -33,7 +33,9 @@ func (c *Cluster) correctMetadataLocked(response *kmsg.MetadataResponse) {
 	for _, id := range c.brokers {
 		if !c.fencedLocked(id) {
 			broker := kmsg.NewMetadataResponseBroker()
-			broker.NodeID, broker.Host, broker.Port = id, c.endpoints[id].host, c.endpoints[id].port
+			broker.NodeID = id
+			broker.Host = c.endpoints[id].host
+			broker.Port = c.endpoints[id].port
 			response.Brokers = append(response.Brokers, broker)
 		}
 	}
@@ -42,7 +44,9 @@ func (c *Cluster) correctMetadataLocked(response *kmsg.MetadataResponse) {
 			p := &topic.Partitions[i]
 			known := c.partitionLocked(*topic.Topic, p.Partition)
 			p.Leader, p.LeaderEpoch = known.Leader, known.LeaderEpoch
-			p.Replicas, p.ISR, p.OfflineReplicas = known.Replicas, known.ISR, c.offlineLocked(known)
+			p.Replicas = known.Replicas
+			p.ISR = known.ISR
+			p.OfflineReplicas = c.offlineLocked(known)
 			if known.Leader == NoLeader {
 				p.ErrorCode = kerr.LeaderNotAvailable.Code
 			}
@@ -56,7 +60,9 @@ func (c *Cluster) correctPartitionsLocked(response *kmsg.DescribeTopicPartitions
 			p := &topic.Partitions[i]
 			known := c.partitionLocked(*topic.Topic, p.Partition)
 			p.LeaderID, p.LeaderEpoch = known.Leader, known.LeaderEpoch
-			p.Replicas, p.ISR, p.OfflineReplicas = known.Replicas, known.ISR, c.offlineLocked(known)
+			p.Replicas = known.Replicas
+			p.ISR = known.ISR
+			p.OfflineReplicas = c.offlineLocked(known)
 			p.EligibleLeaderReplicas, p.LastKnownELR = append([]int32{}, known.ELR...), append([]int32{}, known.LastKnownELR...)
 		}
 	}
@@ -67,7 +73,10 @@ func (c *Cluster) correctClusterLocked(request *kmsg.DescribeClusterRequest, res
 	for _, id := range c.brokers {
 		if !c.fencedLocked(id) || request.IncludeFencedBrokers {
 			broker := kmsg.NewDescribeClusterResponseBroker()
-			broker.NodeID, broker.Host, broker.Port, broker.IsFenced = id, c.endpoints[id].host, c.endpoints[id].port, c.fencedLocked(id)
+			broker.NodeID = id
+			broker.Host = c.endpoints[id].host
+			broker.Port = c.endpoints[id].port
+			broker.IsFenced = c.fencedLocked(id)
 			response.Brokers = append(response.Brokers, broker)
 		}
 	}

@@ -28,7 +28,9 @@ func (c *Cluster) describeQuorum(request *kmsg.DescribeQuorumRequest) kmsg.Respo
 	now := time.Now()
 	logEnd := func(at time.Time) int64 { return 1 + int64(at.Sub(c.started)/idleInterval) }
 	quorum := kmsg.NewDescribeQuorumResponseTopicPartition()
-	quorum.LeaderID, quorum.LeaderEpoch, quorum.HighWatermark = c.metadata.Controller, c.metadata.ControllerEpoch, logEnd(now)
+	quorum.LeaderID = c.metadata.Controller
+	quorum.LeaderEpoch = c.metadata.ControllerEpoch
+	quorum.HighWatermark = logEnd(now)
 	for _, id := range c.brokers {
 		fetched, stopped := c.stopped[id]
 		if !stopped {

@@ -69,7 +69,8 @@ func ParseJoinNote(data []byte) (n JoinNote) {
 	}
 	body := data[prefixLength:]
 	has := func(key string) bool { return bytes.Contains(body, []byte(key)) }
-	if !has(`"data"`) && !has(`"warms"`) && !has(`"loadRebalances"`) || json.Unmarshal(body, &n) != nil {
+	hasNote := has(`"data"`) || has(`"warms"`) || has(`"loadRebalances"`)
+	if !hasNote || json.Unmarshal(body, &n) != nil {
 		return JoinNote{}
 	}
 	return n

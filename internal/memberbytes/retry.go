@@ -160,7 +160,11 @@ func number(value []byte) int64 {
 // bigInteger encodes n like Java's BigInteger.toByteArray: the shortest two's complement form.
 func bigInteger(n int64) []byte {
 	value := binary.BigEndian.AppendUint64(nil, uint64(n))
-	for len(value) > 1 && (value[0] == 0 && value[1]&0x80 == 0 || value[0] == 0xff && value[1]&0x80 != 0) {
+	for len(value) > 1 {
+		signExtension := byte(int8(value[1]) >> 7) // 0 or 0xff
+		if value[0] != signExtension {
+			break
+		}
 		value = value[1:]
 	}
 	return value

@@ -143,7 +143,8 @@ func assemble(date, clock, seconds, zone string) (time.Time, error) {
 	if seconds == "" {
 		seconds = ":00"
 	}
-	if zone == "" || zone[0] != '+' && zone[0] != '-' {
+	isOffset := strings.HasPrefix(zone, "+") || strings.HasPrefix(zone, "-")
+	if !isOffset {
 		zone = "Z"
 	} else {
 		zone = (strings.ReplaceAll(zone, ":", "") + "00")[:len("+0530")]

@@ -27,9 +27,10 @@ func OfGroup(command, group string, flags ...string) string {
 
 func quote(word string) string {
 	safe := func(r rune) bool {
-		return r < utf8.RuneSelf && (unicode.IsLetter(r) || unicode.IsDigit(r)) || strings.ContainsRune("-_./:,@%+=", r)
+		isAlphanumeric := r < utf8.RuneSelf && (unicode.IsLetter(r) || unicode.IsDigit(r))
+		return isAlphanumeric || strings.ContainsRune("-_./:,@%+=", r)
 	}
-	shown := func(r rune) bool { return r == ' ' || unicode.IsPrint(r) && r != unicode.ReplacementChar }
+	shown := func(r rune) bool { return unicode.IsPrint(r) && r != unicode.ReplacementChar }
 	switch {
 	case word != "" && strings.IndexFunc(word, func(r rune) bool { return !safe(r) }) < 0:
 		return word

@@ -78,7 +78,8 @@ func Instrument(config *member.Config, options ...Option) {
 	config.Monitors = append(config.Monitors[:len(config.Monitors):len(config.Monitors)], Monitor(config.Group, options...))
 	count, own := OnEvent(config.Group, options...), config.OnEvent
 	config.OnEvent = func(e member.Event) {
-		if count(e); own != nil {
+		count(e)
+		if own != nil {
 			own(e)
 		}
 	}

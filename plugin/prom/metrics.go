@@ -287,7 +287,11 @@ func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 		to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
 	}
 	m.mu.Lock()
-	watched, state, began, assigned, partitions := m.member, m.current, m.began, m.assigned, m.partitions
+	watched := m.member
+	state := m.current
+	began := m.began
+	assigned := m.assigned
+	partitions := m.partitions
 	m.mu.Unlock()
 	leading := state == member.StateLeading
 	if watched != nil {

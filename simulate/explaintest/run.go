@@ -113,7 +113,9 @@ func (c Case) check(t testing.TB, from Source, d explain.Diagnosis, offsetsLog b
 	if len(c.also) > 0 {
 		// A group that is rarely stable shows few rebalances, so only all four sources together must
 		// find every cause.
-		causes, found, want := append([]explain.Cause{c.cause}, c.also...), 0, 1
+		causes := append([]explain.Cause{c.cause}, c.also...)
+		found := 0
+		want := 1
 		if from == fromAll && offsetsLog {
 			want = len(causes)
 		}

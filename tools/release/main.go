@@ -96,9 +96,13 @@ func release(repository, out string, platforms []string) error {
 			return err
 		}
 		system, architecture, _ := strings.Cut(platform, "/")
-		name, pack, ending := "bin/groupctl", tarGzip, ".tar.gz"
+		name := "bin/groupctl"
+		pack := tarGzip
+		ending := ".tar.gz"
 		if system == "windows" {
-			name, pack, ending = "bin/groupctl.exe", zipped, ".zip"
+			name = "bin/groupctl.exe"
+			pack = zipped
+			ending = ".zip"
 		}
 		archive, err := pack(append([]file{{name: name, mode: 0o755, data: program}}, shared...), about.time)
 		if err := write(system+"_"+architecture+ending, archive, err); err != nil {

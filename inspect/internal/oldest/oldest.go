@@ -219,7 +219,9 @@ func (f *Finder) lookUpCached(s Search, positions []Position, records map[Positi
 	waiting := map[rpc.PartitionID][]int64{}
 	for _, position := range positions {
 		known, ok := f.found[position]
-		if !ok || known.topic != s.topicID(position.Topic) || known.None && known.end != s.Ends[position.PartitionID] || !s.Cacheable(position.Topic) {
+		isCached := ok && known.topic == s.topicID(position.Topic)
+		mayHaveRecordNow := known.None && known.end != s.Ends[position.PartitionID]
+		if !isCached || mayHaveRecordNow || !s.Cacheable(position.Topic) {
 			waiting[position.PartitionID] = append(waiting[position.PartitionID], position.At)
 			continue
 		}

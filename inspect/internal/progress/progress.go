@@ -38,7 +38,8 @@ func (p Position) HasBacklog() bool {
 		return p.Record < p.End
 	}
 	// An open transaction begins with a record.
-	return p.Next() < p.End && p.Next() == p.Stable || HasRecords(p.Next(), p.End)
+	atOpenTransaction := p.Next() < p.End && p.Next() == p.Stable
+	return atOpenTransaction || HasRecords(p.Next(), p.End)
 }
 
 // Blocked reports whether an open transaction hides the whole backlog from read_committed

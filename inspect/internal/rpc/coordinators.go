@@ -218,9 +218,11 @@ func (cluster *Cluster) AwaitCoordinators(ctx context.Context, topic *StateTopic
 		named := cluster.FindCoordinatorsOf(ctx, topic.Kind, names)
 		pending := false
 		for name, c := range named {
-			switch partition := topic.PartitionOf(name); {
+			partition := topic.PartitionOf(name)
+			hasLeader := partition != nil && topic.LeaderOf(*partition) != nil
+			switch {
 			case c.Problem == nil:
-			case CoordinatorMoved(c.Problem.Cause) && (creating || partition != nil && topic.LeaderOf(*partition) != nil):
+			case CoordinatorMoved(c.Problem.Cause) && (creating || hasLeader):
 				pending = true
 				transient[name] = c
 			case errors.Is(c.Problem.Cause, context.DeadlineExceeded) && transient[name].Problem != nil:

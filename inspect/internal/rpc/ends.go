@@ -251,7 +251,9 @@ func offsetsRequest(partitions []PartitionID, timestamp func(PartitionID) int64)
 			req.Topics = append(req.Topics, t)
 		}
 		p := kmsg.NewListOffsetsRequestTopicPartition()
-		p.Partition, p.Timestamp, p.CurrentLeaderEpoch = id.Partition, timestamp(id), -1
+		p.Partition = id.Partition
+		p.Timestamp = timestamp(id)
+		p.CurrentLeaderEpoch = -1
 		req.Topics[i].Partitions = append(req.Topics[i].Partitions, p)
 	}
 	return req

@@ -81,7 +81,8 @@ func (p *Limiter) soonest() (node int32, known bool) {
 		if p.failed[candidate] {
 			continue
 		}
-		if !known || next.Before(p.next[node]) || next.Equal(p.next[node]) && candidate < node {
+		winsTie := next.Equal(p.next[node]) && candidate < node
+		if !known || next.Before(p.next[node]) || winsTie {
 			node, known = candidate, true
 		}
 	}

@@ -279,7 +279,8 @@ func (l *LogReader) fetch(ctx context.Context, at int64) (*kmsg.FetchResponseTop
 	}
 	for _, t := range resp.Topics {
 		for i, p := range t.Partitions {
-			if t.Topic != OffsetsTopicName && t.TopicID != l.TopicID || p.Partition != l.Partition {
+			isOffsetsTopic := t.Topic == OffsetsTopicName || t.TopicID == l.TopicID
+			if !isOffsetsTopic || p.Partition != l.Partition {
 				continue
 			}
 			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {

@@ -167,8 +167,10 @@ func IsValidTopic(name string) bool {
 		return false
 	}
 	return !strings.ContainsFunc(name, func(c rune) bool {
-		letterOrDigit := 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9'
-		return !letterOrDigit && c != '.' && c != '_' && c != '-'
+		isLower := 'a' <= c && c <= 'z'
+		isUpper := 'A' <= c && c <= 'Z'
+		isDigit := '0' <= c && c <= '9'
+		return !isLower && !isUpper && !isDigit && c != '.' && c != '_' && c != '-'
 	})
 }
 

@@ -52,7 +52,8 @@ func (cluster *Cluster) FirstRecords(ctx context.Context, leader int32, wanted [
 	for batch := range slices.Chunk(wanted, firstRecordsBatch) {
 		responses, _, err := cluster.fetchRecords(ctx, leader, batch, firstRecordBytes, true)
 		for _, from := range batch {
-			if from.Err = err; err == nil {
+			from.Err = err
+			if err == nil {
 				from.Records, from.Open, from.Err = cluster.firstRecords(ctx, leader, from, end(from.PartitionID), responses[from.PartitionID], left, inflater)
 			}
 			each(from)
@@ -63,7 +64,9 @@ func (cluster *Cluster) FirstRecords(ctx context.Context, leader int32, wanted [
 // firstRecords continues from the partition's part of a shared response, which is nil if the
 // response omitted it.
 func (cluster *Cluster) firstRecords(ctx context.Context, leader int32, from RecordsFrom, end int64, resp *kmsg.FetchResponseTopicPartition, left *atomic.Int64, inflater kgo.Decompressor) (records []*kgo.Record, open bool, err error) {
-	committed, maxBytes, read := true, int32(firstRecordBytes), 0
+	committed := true
+	maxBytes := int32(firstRecordBytes)
+	read := 0
 	inflater = &BoundedInflater{Decompressor: inflater, Left: InflatedBytes}
 	shared := resp != nil
 	for from.At < end {

@@ -29,7 +29,10 @@ type Cursor struct {
 }
 
 func (p Cursor) after(q Cursor) bool {
-	return p.Topic > q.Topic || p.Topic == q.Topic && p.Partition > q.Partition
+	if p.Topic != q.Topic {
+		return p.Topic > q.Topic
+	}
+	return p.Partition > q.Partition
 }
 
 // Partitions reads topics with DescribeTopicPartitions. It passes each page's topics to each before
@@ -57,7 +60,9 @@ func (cluster *Cluster) Partitions(ctx context.Context, topics []string, each fu
 		}
 		next := &Cursor{resp.NextCursor.Topic, resp.NextCursor.Partition}
 		_, listed := slices.BinarySearch(sorted, next.Topic)
-		if from != nil && !next.after(*from) || len(topics) > 0 && !listed || len(resp.Topics) == 0 {
+		advances := from == nil || next.after(*from)
+		isRequested := len(topics) == 0 || listed
+		if !advances || !isRequested || len(resp.Topics) == 0 {
 			return fmt.Errorf("%w: the page after %v begins at %v", errCursorStuck, from, *next)
 		}
 		from = next

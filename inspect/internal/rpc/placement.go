@@ -57,7 +57,8 @@ func (c *placementCache) get(t *StateTopic, limited bool) (placement, bool) {
 	defer c.mu.Unlock()
 	p, ok := c.byTopic[t.Kind.Topic]
 	age := time.Since(p.at)
-	recent := age < placementTTL && (p.resized == nil || limited && age < resizedTTL)
+	mayReuseResized := limited && age < resizedTTL
+	recent := age < placementTTL && (p.resized == nil || mayReuseResized)
 	return p, ok && recent && p.id == t.ID && p.count == *t.Count
 }
 
@@ -284,7 +285,9 @@ func CoordinatorsIn(resp *kmsg.FindCoordinatorResponse, key string) []kmsg.FindC
 		return resp.Coordinators
 	}
 	one := kmsg.NewFindCoordinatorResponseCoordinator()
-	one.Key, one.NodeID, one.ErrorCode = key, resp.NodeID, resp.ErrorCode
+	one.Key = key
+	one.NodeID = resp.NodeID
+	one.ErrorCode = resp.ErrorCode
 	return []kmsg.FindCoordinatorResponseCoordinator{one}
 }
 

@@ -64,7 +64,7 @@ waiting:
 			switch {
 			case r.err != nil:
 				errs = append(errs, r.err)
-			case newest == nil || r.quorum.LeaderEpoch > newest.LeaderEpoch || r.quorum.LeaderEpoch == newest.LeaderEpoch && newest.LeaderID < 0:
+			case newest == nil || supersedes(r.quorum, newest):
 				newest = r.quorum
 			}
 			if newest != nil && newest.LeaderID >= 0 {
@@ -85,6 +85,14 @@ waiting:
 		return nil, errors.New("no broker is known")
 	}
 	return nil, mostInformative(errs)
+}
+
+// supersedes reports whether a has a higher epoch than b, or the same epoch while b has no leader.
+func supersedes(a, b *QuorumPartition) bool {
+	if a.LeaderEpoch != b.LeaderEpoch {
+		return a.LeaderEpoch > b.LeaderEpoch
+	}
+	return b.LeaderID < 0
 }
 
 // mostInformative prefers a Kafka error over a controller timeout, and that over a connection error.

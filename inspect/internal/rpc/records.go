@@ -45,7 +45,8 @@ func (r *RecordsReader) Read(ctx context.Context, p PartitionID, at, end int64, 
 	for failures := 0; at < end; {
 		inflater := &fetchInflater{Decompressor: r.inflater}
 		records, next, err := r.fetch(ctx, p, at, size, inflater)
-		if size = min(2*size, recordsBytes); inflater.isFull() {
+		size = min(2*size, recordsBytes)
+		if inflater.isFull() {
 			size = inflater.read // more would be discarded again
 		}
 		if batch, ok := errors.AsType[*kgo.ErrDecompressTooLarge](err); ok && batch.NextOffset > at {

@@ -60,7 +60,9 @@ func (cluster *Cluster) OpenTransactions(ctx context.Context, topics map[string]
 			lasted := max(time.Since(time.UnixMilli(state.StartTimestamp)), 0)
 			left := max(time.Duration(state.TimeoutMillis)*time.Millisecond-lasted, 0)
 			for _, t := range byProducer[state.ProducerID] {
-				t.ID, t.OpenFor, t.AbortsIn = &state.TransactionalID, new(watch.Millis(lasted)), new(watch.Millis(left))
+				t.ID = &state.TransactionalID
+				t.OpenFor = new(watch.Millis(lasted))
+				t.AbortsIn = new(watch.Millis(left))
 			}
 		}
 	})

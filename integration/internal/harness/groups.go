@@ -89,16 +89,18 @@ func SetGroupConfig(t *testing.T, c *cluster.Cluster, group, name, value string)
 	client := NewClient(t, c)
 	for _, id := range c.NodeIDs() {
 		Eventually(t, fmt.Sprintf("broker %d knows %s of the group", id, name), func() (bool, string) {
-			ask := kmsg.NewPtrDescribeConfigsRequest()
-			of := kmsg.NewDescribeConfigsRequestResource()
-			of.ResourceType, of.ResourceName, of.ConfigNames = resource.ResourceType, group, []string{config.Name}
-			ask.Resources = append(ask.Resources, of)
-			told, err := ask.RequestWith(t.Context(), client.Broker(int(id)))
-			if err != nil || len(told.Resources) != 1 || len(told.Resources[0].Configs) != 1 {
-				return false, fmt.Sprintf("%v: %+v", err, told)
+			describe := kmsg.NewPtrDescribeConfigsRequest()
+			wanted := kmsg.NewDescribeConfigsRequestResource()
+			wanted.ResourceType = resource.ResourceType
+			wanted.ResourceName = group
+			wanted.ConfigNames = []string{config.Name}
+			describe.Resources = append(describe.Resources, wanted)
+			described, err := describe.RequestWith(t.Context(), client.Broker(int(id)))
+			if err != nil || len(described.Resources) != 1 || len(described.Resources[0].Configs) != 1 {
+				return false, fmt.Sprintf("%v: %+v", err, described)
 			}
-			is := told.Resources[0].Configs[0].Value
-			return is != nil && *is == value, fmt.Sprintf("%+v", told.Resources[0])
+			got := described.Resources[0].Configs[0].Value
+			return got != nil && *got == value, fmt.Sprintf("%+v", described.Resources[0])
 		})
 	}
 }

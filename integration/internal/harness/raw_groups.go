@@ -44,7 +44,9 @@ func JoinRaw(ctx context.Context, client *kgo.Client, group, topic string, parti
 	}
 	assignment.Topics = append(assignment.Topics, assigned)
 	sync := kmsg.NewPtrSyncGroupRequest()
-	sync.Group, sync.MemberID, sync.Generation = group, joined.MemberID, joined.Generation
+	sync.Group = group
+	sync.MemberID = joined.MemberID
+	sync.Generation = joined.Generation
 	sync.ProtocolType, sync.Protocol = kmsg.StringPtr("consumer"), kmsg.StringPtr("range")
 	one := kmsg.NewSyncGroupRequestGroupAssignment()
 	one.MemberID, one.MemberAssignment = joined.MemberID, assignment.AppendTo(nil)
@@ -57,7 +59,9 @@ func JoinRaw(ctx context.Context, client *kgo.Client, group, topic string, parti
 		return err
 	}
 	commit := kmsg.NewPtrOffsetCommitRequest()
-	commit.Group, commit.MemberID, commit.Generation = group, joined.MemberID, joined.Generation
+	commit.Group = group
+	commit.MemberID = joined.MemberID
+	commit.Generation = joined.Generation
 	of := kmsg.NewOffsetCommitRequestTopic()
 	of.Topic = topic
 	for p := range partitions {

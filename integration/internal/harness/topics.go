@@ -33,7 +33,8 @@ var names atomic.Int64
 // UniqueName returns a name that is unique across tests and across runs on a reused cluster.
 func UniqueName(t *testing.T, kind string) string {
 	name := strings.Map(func(r rune) rune {
-		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' {
+		switch {
+		case 'a' <= r && r <= 'z', 'A' <= r && r <= 'Z', '0' <= r && r <= '9':
 			return r
 		}
 		return '-'

@@ -85,7 +85,9 @@ func (c *Conn) end(err error) {
 
 // send passes a request from the client to the network.
 func (c *Conn) send(frame []byte) {
-	l, key, now := c.link, kmsg.Key(binary.BigEndian.Uint16(frame)), time.Now()
+	l := c.link
+	key := kmsg.Key(binary.BigEndian.Uint16(frame))
+	now := time.Now()
 	queued := c.up.push(packet{frame: frame, key: key, sent: now, due: now.Add(l.delay())})
 	if l.Logf != nil {
 		c.logf("%s sent, %d queued", key.Name(), queued)

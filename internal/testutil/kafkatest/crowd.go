@@ -48,7 +48,11 @@ func (c Crowd) Serve(t testing.TB, fake *Cluster) {
 	for n := range c.Groups {
 		name := GroupName(n)
 		group, commits := kmsg.NewDescribeGroupsResponseGroup(), kmsg.NewOffsetFetchResponseGroup()
-		group.Group, group.State, group.ProtocolType, group.Protocol, commits.Group = name, "Stable", "consumer", "range", name
+		group.Group = name
+		group.State = "Stable"
+		group.ProtocolType = "consumer"
+		group.Protocol = "range"
+		commits.Group = name
 		for m := range c.Members {
 			assignment := kmsg.NewConsumerMemberAssignment()
 			for p := (n*c.Members + m) * each; p < (n*c.Members+m+1)*each; p++ {
@@ -88,7 +92,10 @@ func (c Crowd) Serve(t testing.TB, fake *Cluster) {
 		resp := req.ResponseKind().(*kmsg.ListGroupsResponse)
 		for n := range c.Groups {
 			g := kmsg.NewListGroupsResponseGroup()
-			g.Group, g.GroupType, g.GroupState, g.ProtocolType = GroupName(n), "classic", "Stable", "consumer"
+			g.Group = GroupName(n)
+			g.GroupType = "classic"
+			g.GroupState = "Stable"
+			g.ProtocolType = "consumer"
 			if fake.CoordinatorFor(g.Group) == fake.CurrentNode() {
 				resp.Groups = append(resp.Groups, g)
 			}

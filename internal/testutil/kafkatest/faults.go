@@ -68,7 +68,8 @@ func (m *Misbehaving) Hits() int64 { return m.hits.Load() }
 // Dial is for [kgo.Dialer].
 func (m *Misbehaving) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	conn, err := m.Network(ctx, network, address)
-	if err != nil || len(m.Addresses) > 0 && !slices.Contains(m.Addresses, address) {
+	isAffected := len(m.Addresses) == 0 || slices.Contains(m.Addresses, address)
+	if err != nil || !isAffected {
 		return conn, err
 	}
 	return &misbehavingConn{Conn: conn, of: m, bad: map[int32]bool{}}, nil
@@ -183,10 +184,12 @@ func randomized(body []byte, random *rand.Rand) []byte {
 	body = changed(body, random)
 	run := 0
 	for i := 4; i < len(body); i++ {
-		if run++; body[i] < 0x80 {
+		run++
+		if body[i] < 0x80 {
 			run = 0
 		} else if run == 3 {
-			body[i], run = body[i]&0x7f, 0
+			body[i] &= 0x7f
+			run = 0
 		}
 	}
 	return body

@@ -38,12 +38,17 @@ type join struct {
 // Write implements net.Conn.
 func (c *oneLeaderConn) Write(p []byte) (int, error) {
 	r := kbin.Reader{Src: p}
-	size, key, version, correlation := r.Int32(), kmsg.Key(r.Int16()), r.Int16(), r.Int32()
-	if int(size) != len(p)-4 || key != kmsg.JoinGroup && key != kmsg.SyncGroup {
+	size := r.Int32()
+	key := kmsg.Key(r.Int16())
+	version := r.Int16()
+	correlation := r.Int32()
+	isJoinOrSync := key == kmsg.JoinGroup || key == kmsg.SyncGroup
+	if int(size) != len(p)-4 || !isJoinOrSync {
 		return c.Conn.Write(p)
 	}
 	request := &kmsg.JoinGroupRequest{Version: version}
-	if r.NullableString(); request.IsFlexible() { // the client ID
+	r.NullableString() // the client ID
+	if request.IsFlexible() {
 		kmsg.SkipTags(&r)
 	}
 	c.mu.Lock()

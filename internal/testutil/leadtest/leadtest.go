@@ -124,7 +124,9 @@ func (g *Group) lead(ctx context.Context, p *process, token int64) error {
 	if token <= g.token {
 		g.t.Errorf("got the fencing token %d, want one above %d", token, g.token)
 	}
-	g.leader, g.terms, g.token = p, g.terms+1, token
+	g.leader = p
+	g.terms++
+	g.token = token
 	g.mu.Unlock()
 	<-ctx.Done()
 	g.mu.Lock()

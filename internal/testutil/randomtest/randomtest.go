@@ -88,11 +88,13 @@ func Cases(t *testing.T, n int) iter.Seq[*rand.Rand] {
 			if t.Failed() {
 				t.FailNow()
 			}
-			if passed = true; !more {
+			passed = true
+			if !more {
 				break
 			}
 		}
-		if passed = true; c.duration > 0 {
+		passed = true
+		if c.duration > 0 {
 			fmt.Fprintf(t.Output(), "%s: %d cases from seed %d\n", t.Name(), ran, c.first)
 		}
 	}
@@ -102,7 +104,9 @@ func Cases(t *testing.T, n int) iter.Seq[*rand.Rand] {
 // its random cases have become trivial. The check is skipped when a single case is repeated.
 func Showed(t *testing.T, what string, times, least int) {
 	t.Helper()
-	if c, err := choose(1); err != nil || !c.single && times < least {
+	c, err := choose(1)
+	tooRare := err == nil && !c.single && times < least
+	if err != nil || tooRare {
 		t.Errorf("the cases produced %s %d times, want at least %d: adjust the generator", what, times, least)
 	}
 }

@@ -86,7 +86,10 @@ func isKnown(key string) bool {
 	_, isClass := classes[key]
 	return isClass || slices.Contains(supported, key) ||
 		slices.ContainsFunc(irrelevant, func(prefix string) bool {
-			return key == prefix || strings.HasSuffix(prefix, ".") && strings.HasPrefix(key, prefix)
+			if strings.HasSuffix(prefix, ".") {
+				return strings.HasPrefix(key, prefix)
+			}
+			return key == prefix
 		})
 }
 

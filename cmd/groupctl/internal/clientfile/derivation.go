@@ -34,7 +34,8 @@ func iterations(der []byte, depth int) (most float64) {
 		// Integers of more than 8 bytes are no counts. Elliptic curve parameters have them.
 		if salted && universal && element.Tag == asn1.TagInteger && len(element.Bytes) <= 8 {
 			numbers = append(numbers, max(1, float64(new(big.Int).SetBytes(element.Bytes).Uint64())))
-			if most = max(most, numbers[0]); len(numbers) == 3 {
+			most = max(most, numbers[0])
+			if len(numbers) == 3 {
 				most = max(most, scryptWeight*numbers[0]*numbers[1]*numbers[2])
 			}
 			continue

@@ -32,7 +32,8 @@ func (c *Config) stores(r *reader, folder string) error {
 	if err != nil {
 		return err
 	}
-	if c.CA = NormalPEM(r.get("ssl.truststore.certificates")); len(trusted.authorities) > 0 {
+	c.CA = NormalPEM(r.get("ssl.truststore.certificates"))
+	if len(trusted.authorities) > 0 {
 		c.CA = trusted.authorities
 	}
 	own, err := r.store("keystore", folder)

@@ -31,7 +31,8 @@ func ParseAddresses(named []string) ([]string, error) {
 func withoutProtocol(seed string) string {
 	protocol, address, found := strings.Cut(seed, "://")
 	isOther := func(r rune) bool {
-		return r > unicode.MaxASCII || !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("-%._", r)
+		isAllowed := unicode.IsLetter(r) || unicode.IsDigit(r) || strings.ContainsRune("-%._", r)
+		return r > unicode.MaxASCII || !isAllowed
 	}
 	if _, _, err := net.SplitHostPort(address); !found || err != nil || strings.ContainsFunc(protocol, isOther) {
 		return seed
@@ -52,7 +53,10 @@ func isAddress(address string) bool {
 		return isIP(strings.TrimSuffix(inside, "]"))
 	}
 	host, port, err := net.SplitHostPort(address)
-	if err != nil || bracketed && !isIP(host) {
+	if err != nil {
+		return false
+	}
+	if bracketed && !isIP(host) {
 		return false
 	}
 	number, err := strconv.ParseUint(port, 10, 16)

@@ -86,7 +86,8 @@ func (c *Connector) Connect(ctx context.Context, timeout time.Duration) (*kgo.Cl
 		return nil, err
 	}
 	bootstrap := c.bootstrap
-	if bootstrap == "" || config.Brokers != "" && c.deps.Settings.Source("config") > c.deps.Settings.Source("bootstrap-server") {
+	configOverrides := config.Brokers != "" && c.deps.Settings.Source("config") > c.deps.Settings.Source("bootstrap-server")
+	if bootstrap == "" || configOverrides {
 		bootstrap = config.Brokers
 	}
 	seeds, err := ParseAddresses(strings.Split(bootstrap, ","))

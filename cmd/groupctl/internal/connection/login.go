@@ -45,7 +45,9 @@ func (f *tokenFlags) applyTo(o *clientfile.OAuth) error {
 	switch sources {
 	case 0:
 	case 1:
-		o.Endpoint, o.File, o.Command = f.url, f.file, f.command
+		o.Endpoint = f.url
+		o.File = f.file
+		o.Command = f.command
 	default:
 		return exit.Usagef("use only one of --token-url, --token-file and --token-command")
 	}
@@ -182,7 +184,8 @@ func checkedMechanism(ctx context.Context, config clientfile.Config, seed string
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	mechanism, err := saslMechanism(ctx, config, seed)
-	if err != nil || config.Mechanism != "OAUTHBEARER" && config.Mechanism != "AWS_MSK_IAM" {
+	usesToken := config.Mechanism == "OAUTHBEARER" || config.Mechanism == "AWS_MSK_IAM"
+	if err != nil || !usesToken {
 		return mechanism, err
 	}
 	if _, _, err := mechanism.Authenticate(ctx, seed); err != nil {

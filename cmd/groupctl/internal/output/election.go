@@ -34,7 +34,8 @@ func Payload(t *Table, raw []byte) string {
 	case utf8.Valid(raw):
 		text = Name(string(raw))
 	}
-	if t != nil && t.wide || len(text) <= most {
+	isWide := t != nil && t.wide
+	if isWide || len(text) <= most {
 		return text
 	}
 	cut := most

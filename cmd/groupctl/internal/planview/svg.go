@@ -87,7 +87,9 @@ func (d *drawing) measure() {
 	members := float64(max(len(d.Members), 1))
 	d.pitch = min(max(1080/members, 30), 150)
 	d.column = d.pitch * 0.72
-	longest, line, notes := 0, 0, false
+	longest := 0
+	line := 0
+	notes := false
 	for i := range d.Members {
 		m := &d.Members[i]
 		line = max(line, utf8.RuneCountInString(m.Name), utf8.RuneCountInString(m.Note))
@@ -152,7 +154,12 @@ func (d *drawing) panel(top float64, panel Panel, before bool) {
 		d.text(d.left-12, y+4, 11, faint, "end", "400", Number(value))
 	}
 	at := func(i int) float64 { return d.left + float64(i)*d.pitch + (d.pitch-d.column)/2 }
-	absent := func(m *Member) bool { return before && m.Joins || !before && m.Leaves }
+	absent := func(m *Member) bool {
+		if before {
+			return m.Joins
+		}
+		return m.Leaves
+	}
 	for i, column := range panel.Columns {
 		d.blocks(at(i), base, scale, column, before)
 	}
@@ -242,7 +249,8 @@ func (d *drawing) block(x, y, width, height float64, blocks []Block, before bool
 	d.shape(x, y+gap/2, width, height-gap, colour.fill, first.Moves, before)
 	if len(blocks) == 1 && height >= 13 && width >= 6.5*float64(len(strconv.Itoa(int(first.Partition))))+4 {
 		text := "#fff"
-		if colour.light || first.Moves && before {
+		movesAway := first.Moves && before
+		if colour.light || movesAway {
 			text = ink
 		}
 		halo := ""

@@ -80,7 +80,8 @@ func (e *Engine) publishLocked() {
 // random.
 func (e *Engine) electControllerLocked(before *int32, c predict.Controller) {
 	if len(c.Candidates) == 0 {
-		if e.cluster.Controller = nil; before != nil {
+		e.cluster.Controller = nil
+		if before != nil {
 			e.emitLocked(AboutController, fmt.Sprintf("There is no controller: %d of %d voters are up and %d are needed, so no partition leader can be elected.", len(c.Quorum.Up), len(c.Quorum.Voters), *c.Quorum.Majority))
 		}
 		return

@@ -68,7 +68,9 @@ func Start(brokers int) (*Engine, error) {
 	if err != nil {
 		return nil, err
 	}
-	e.emulated, e.seeds, e.dial = emulated, emulated.Seeds(), emulated.Dial
+	e.emulated = emulated
+	e.seeds = emulated.Seeds()
+	e.dial = emulated.Dial
 	metadata := emulated.Metadata()
 	e.cluster, e.controllerEpoch = predict.Cluster{ELR: true, Controller: &metadata.Controller}, metadata.ControllerEpoch
 	for id := int32(1); id <= int32(brokers); id++ {

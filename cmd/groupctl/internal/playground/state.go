@@ -169,7 +169,9 @@ func (g Group) settled() bool {
 	var owned []int32
 	for _, m := range g.Members {
 		if m.Condition == Up {
-			running, leading, owned = running+1, leading || m.Leading, append(owned, m.Partitions...)
+			running++
+			leading = leading || m.Leading
+			owned = append(owned, m.Partitions...)
 		}
 	}
 	slices.Sort(owned)

@@ -104,7 +104,9 @@ func (e *Engine) advance() error {
 		return e.visit(at)
 	}
 	action := steps[g.step].acts[g.over].do(now, g.done)
-	g.before, g.since, g.late = now, e.version, time.Now().Add(e.actionTimeout)
+	g.before = now
+	g.since = e.version
+	g.late = time.Now().Add(e.actionTimeout)
 	g.done = append(g.done, action)
 	e.mu.Unlock()
 	if action.Do == AddGroup {

@@ -94,9 +94,13 @@ func (s *Settings) Fill(command *cobra.Command) error {
 	for _, name := range fillable(command) {
 		flag := command.Flags().Lookup(name)
 		setting, variable := settingName(command, flag), Variable(command, flag)
-		value, from, where := s.getenv(variable), FromEnvironment, variable
+		value := s.getenv(variable)
+		from := FromEnvironment
+		where := variable
 		if value == "" {
-			value, from, where = profile[setting], FromProfile, setting+" in the profile "+s.profile
+			value = profile[setting]
+			from = FromProfile
+			where = setting + " in the profile " + s.profile
 			if _, present := profile[setting]; present && value == "" {
 				value = flag.NoOptDefVal // as on the command line, a boolean without a value is true
 			}
@@ -146,7 +150,8 @@ func isDemo(command *cobra.Command) bool { return command.Name() == "demo" }
 
 // CheckReadOnly returns a usage error if --read-only is set and the command would change the cluster.
 func (s *Settings) CheckReadOnly(command *cobra.Command) error {
-	mutates := cmdline.Mutates(command) || isDemo(command) && (command.Flags().Changed("brokers") || command.Flags().Changed("bootstrap-server"))
+	demoOnRealCluster := isDemo(command) && (command.Flags().Changed("brokers") || command.Flags().Changed("bootstrap-server"))
+	mutates := cmdline.Mutates(command) || demoOnRealCluster
 	if !s.readOnly || !mutates {
 		return nil
 	}

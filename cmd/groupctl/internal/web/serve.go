@@ -59,7 +59,9 @@ func Handler(e *playground.Engine, address string) http.Handler {
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		origin, site := r.Header.Get("Origin"), r.Header.Get("Sec-Fetch-Site")
-		if r.Host != address || origin != "" && origin != "http://"+address || site != "" && site != "same-origin" && site != "none" {
+		crossOrigin := origin != "" && origin != "http://"+address
+		crossSite := site != "" && site != "same-origin" && site != "none"
+		if r.Host != address || crossOrigin || crossSite {
 			http.Error(w, "cross-origin requests are refused; open the page at http://"+address+"/", http.StatusForbidden)
 			return
 		}

@@ -58,8 +58,9 @@ func (f *filterFlags) filter(now time.Time, warn func(string)) (deadletters.Filt
 	}
 	filter.Since, filter.Until = since.At, until.At
 	if f.origin != "" {
-		topic, place, some := strings.Cut(f.origin, ":")
-		if filter.Topic = topic; some {
+		topic, place, hasPlace := strings.Cut(f.origin, ":")
+		filter.Topic = topic
+		if hasPlace {
 			at, ok := parsePosition(place)
 			if !ok || topic == "" {
 				return filter, exit.Usagef("invalid --origin %q: use TOPIC[:PARTITION[:OFFSET]], such as orders:3 or orders:3:1500", f.origin)

@@ -167,7 +167,9 @@ func traceRows(t *output.Table, trace string) {
 	const most = 5
 	heading, frames := "TRACE", 0
 	for line := range strings.Lines(trace) {
-		if frames++; !strings.HasPrefix(strings.TrimLeft(line, "\t"), "at ") {
+		if strings.HasPrefix(strings.TrimLeft(line, "\t"), "at ") {
+			frames++
+		} else {
 			frames = 0
 		}
 		switch {

@@ -162,7 +162,11 @@ func transactTable(t *output.Table, groups []inspect.Group) {
 
 // groupLeader returns the LEADER cell, which is empty if the member table already shows the leader.
 func groupLeader(t *output.Table, g inspect.Group, who func(string) string) string {
-	if g.Leader == nil || isElection(g) || !t.Wide() && slices.ContainsFunc(g.Members, func(m inspect.Member) bool { return m.ID == *g.Leader }) {
+	if g.Leader == nil || isElection(g) {
+		return output.Unknown
+	}
+	inMemberTable := slices.ContainsFunc(g.Members, func(m inspect.Member) bool { return m.ID == *g.Leader })
+	if inMemberTable && !t.Wide() {
 		return output.Unknown
 	}
 	return who(*g.Leader)

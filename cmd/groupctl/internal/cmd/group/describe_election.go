@@ -43,7 +43,9 @@ func candidacyCells(t *output.Table, g inspect.Group, m inspect.Member) []string
 		cells[1] = output.YesNo(new(g.Elected.Member != nil && *g.Elected.Member == m.ID))
 	}
 	if c := m.Candidacy; c != nil {
-		cells[2], cells[3], cells[4] = output.YesNo(&c.Candidate), strconv.Itoa(int(c.Priority)), output.Payload(t, c.Payload)
+		cells[2] = output.YesNo(&c.Candidate)
+		cells[3] = strconv.Itoa(int(c.Priority))
+		cells[4] = output.Payload(t, c.Payload)
 	}
 	return cells
 }

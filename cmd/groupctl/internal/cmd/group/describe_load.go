@@ -19,7 +19,8 @@ func reportsLoad(groups []inspect.Group) bool {
 
 // memberLoadCells returns DEMAND, CAPACITY and UTILIZATION.
 func memberLoadCells(l *inspect.MemberLoad) []string {
-	if l == nil || l.Demand == 0 && l.Unmeasured > 0 && l.Capacity == nil {
+	isUnmeasured := l != nil && l.Demand == 0 && l.Unmeasured > 0 && l.Capacity == nil
+	if l == nil || isUnmeasured {
 		return []string{output.Unknown, output.Unknown, output.Unknown}
 	}
 	about, atLeast := "", ""

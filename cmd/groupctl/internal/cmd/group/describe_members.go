@@ -32,19 +32,7 @@ func memberIDs(groups []inspect.Group) []string {
 func memberTable(t *output.Table, groups []inspect.Group, who func(string) string) {
 	head := []string{"GROUP", "MEMBER", "LEADS", "COUNTS", "ELECTED", "CANDIDATE", "PRIORITY", "PAYLOAD", "INSTANCE", "CLIENT", "HOST", "RACK", "EPOCH", "TRAITS", "LAG", "DEMAND", "CAPACITY", "UTILIZATION", "PARTITIONS", "TOPICS", "ASSIGNED", "TARGET"}
 	var rows [][]string
-	leads, epochs, clients, topics, targets := false, false, false, false, false
-	elections, others := false, false
-	for _, g := range groups {
-		election, groupTopics := isElection(g), assignedTopics(g)
-		elections, others = elections || election, others || !election
-		for _, m := range g.Members {
-			leads = leads || !election && m.Leader != nil && *m.Leader
-			epochs = epochs || m.Epoch != nil && (g.Generation == nil || *m.Epoch != *g.Generation)
-			clients = clients || !idContainsClient(m)
-			topics = topics || !slices.Equal(m.Topics, topicsIn(m.Assigned)) && !slices.Equal(m.Topics, groupTopics)
-			targets = targets || m.Target != nil && output.Assignment(m.Target) != output.Assignment(m.Assigned)
-		}
-	}
+	shown := optionalColumns(groups, t.Wide())
 	for _, g := range groups {
 		election := isElection(g)
 		for _, m := range g.Members {
@@ -63,7 +51,7 @@ func memberTable(t *output.Table, groups []inspect.Group, who func(string) strin
 				continue
 			}
 			shownTarget := m.Target
-			if !targets {
+			if !shown["TARGET"] {
 				shownTarget = nil
 			}
 			for _, line := range assignmentLines(m.Assigned, shownTarget) {
@@ -74,14 +62,6 @@ func memberTable(t *output.Table, groups []inspect.Group, who func(string) strin
 	}
 	if len(rows) == 0 {
 		return
-	}
-	load := reportsLoad(groups)
-	shown := map[string]bool{
-		"DEMAND": load, "CAPACITY": load, "UTILIZATION": load,
-		"GROUP": len(groups) > 1, "LEADS": leads, "CLIENT": clients || t.Wide(), "EPOCH": epochs || t.Wide(),
-		"TOPICS": topics || t.Wide(), "TARGET": targets || t.Wide(),
-		"COUNTS": elections && t.Wide(), "ELECTED": elections, "CANDIDATE": elections, "PRIORITY": elections, "PAYLOAD": elections,
-		"LAG": others || t.Wide(), "PARTITIONS": others || t.Wide(), "ASSIGNED": others || t.Wide(),
 	}
 	t.Gap()
 	t.OmitIfAll(output.Unknown, "INSTANCE", "RACK", "EPOCH", "TRAITS", "PAYLOAD")
@@ -94,6 +74,45 @@ func memberTable(t *output.Table, groups []inspect.Group, who func(string) strin
 			}
 		}
 		t.Row(kept...)
+	}
+}
+
+// optionalColumns returns whether each optional column of the member table is shown, by heading.
+func optionalColumns(groups []inspect.Group, wide bool) map[string]bool {
+	var elections, others, leads, epochs, clients, topics, targets bool
+	for _, g := range groups {
+		election := isElection(g)
+		if election {
+			elections = true
+		} else {
+			others = true
+		}
+		groupTopics := assignedTopics(g)
+		for _, m := range g.Members {
+			if !election && m.Leader != nil && *m.Leader {
+				leads = true
+			}
+			if m.Epoch != nil && (g.Generation == nil || *m.Epoch != *g.Generation) {
+				epochs = true
+			}
+			if !idContainsClient(m) {
+				clients = true
+			}
+			if !slices.Equal(m.Topics, topicsIn(m.Assigned)) && !slices.Equal(m.Topics, groupTopics) {
+				topics = true
+			}
+			if m.Target != nil && output.Assignment(m.Target) != output.Assignment(m.Assigned) {
+				targets = true
+			}
+		}
+	}
+	load := reportsLoad(groups)
+	return map[string]bool{
+		"DEMAND": load, "CAPACITY": load, "UTILIZATION": load,
+		"GROUP": len(groups) > 1, "LEADS": leads, "CLIENT": clients || wide, "EPOCH": epochs || wide,
+		"TOPICS": topics || wide, "TARGET": targets || wide,
+		"COUNTS": elections && wide, "ELECTED": elections, "CANDIDATE": elections, "PRIORITY": elections, "PAYLOAD": elections,
+		"LAG": others || wide, "PARTITIONS": others || wide, "ASSIGNED": others || wide,
 	}
 }
 

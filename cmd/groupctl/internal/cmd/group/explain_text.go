@@ -90,7 +90,8 @@ func shares(v explain.Verdict, of int) string {
 
 // accounts prints the number of rebalances per cause, if there is more than one cause.
 func accounts(t *output.Table, d explain.Diagnosis) {
-	if len(d.Accounts) < 2 && d.Unseen == 0 || d.Rebalances == 0 {
+	severalCauses := len(d.Accounts) >= 2 || d.Unseen != 0
+	if !severalCauses || d.Rebalances == 0 {
 		return
 	}
 	line := func(n int, what string) { t.Row(fmt.Sprintf("%6d  %s", n, what)) }

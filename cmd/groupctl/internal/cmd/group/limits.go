@@ -106,7 +106,7 @@ func whyAgeUnknown(lag *inspect.GroupLag) string {
 	if lag == nil {
 		return "its lag could not be read"
 	}
-	uncommitted, unread, undated := 0, 0, 0
+	var uncommitted, unread, undated int
 	for _, p := range lag.Partitions {
 		switch {
 		case p.Age != nil, p.Unsubscribed:

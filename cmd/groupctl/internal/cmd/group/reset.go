@@ -108,7 +108,8 @@ func reset(command *cobra.Command, s *session.Session, flags resetFlags, group s
 		return err
 	}
 	plan = flags.allowLive(plan)
-	planned, saved, acted := false, false, ""
+	var planned, saved bool
+	var acted string
 	err = session.Run(command, s, session.Query[*act.Reset]{
 		Request: func(ctx context.Context, client *kgo.Client) (inspect.Answer[*act.Reset], error) {
 			actor := s.Actor(client)

@@ -101,6 +101,7 @@ type seenPartitions map[predict.TopicPartition]bool
 func (seen seenPartitions) add(at predict.TopicPartition, entry savedEntry, field string, raw json.RawMessage, commit *act.Commit) error {
 	var present struct{ Offset, LeaderEpoch *int64 }
 	missing := ""
+	negativeOffset := commit != nil && commit.Offset < 0
 	switch {
 	case entry.Partition == nil:
 		return fmt.Errorf(`an entry for %q has no "partition"; restore the original file`, at.Topic)
@@ -108,7 +109,7 @@ func (seen seenPartitions) add(at predict.TopicPartition, entry savedEntry, fiel
 		missing = field
 	case commit != nil && present.Offset == nil:
 		missing = "offset"
-	case at.Topic == "" || at.Partition < 0 || seen[at] || commit != nil && commit.Offset < 0:
+	case at.Topic == "" || at.Partition < 0 || seen[at] || negativeOffset:
 		return fmt.Errorf("the entry for %q, partition %d, is invalid or a duplicate; restore the original file", at.Topic, at.Partition)
 	case commit != nil && present.LeaderEpoch == nil:
 		commit.LeaderEpoch = -1

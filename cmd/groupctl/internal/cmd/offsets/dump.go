@@ -66,7 +66,8 @@ Needs DESCRIBE and READ on the topic __consumer_offsets.`,
 		if err != nil {
 			return err
 		}
-		if within.Since = from.At; from.At.After(now) {
+		within.Since = from.At
+		if from.At.After(now) {
 			return cmdline.NotPast(since)
 		}
 		if within.Limit < 0 || within.From < 0 || records < 0 {

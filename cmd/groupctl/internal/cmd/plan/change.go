@@ -57,7 +57,10 @@ func (r *planner) change(g *live.Group, flags planFlags) (changed assign.Group, 
 // findMember returns the index of the member with the given ID, instance ID or shortened ID. It
 // returns -1 if no member or several members match.
 func findMember(members []assign.Member, who string) (found int, several bool) {
-	found = slices.IndexFunc(members, func(m assign.Member) bool { return m.ID == who || m.Instance != "" && m.Instance == who })
+	found = slices.IndexFunc(members, func(m assign.Member) bool {
+		matchesInstance := m.Instance != "" && m.Instance == who
+		return m.ID == who || matchesInstance
+	})
 	if found >= 0 {
 		return found, false
 	}

@@ -82,7 +82,7 @@ commands, flags, groups and topics.`
 	cmdline.AddAlias(root.PersistentFlags(), "command-config", "config")
 	cmdline.AddAlias(root.PersistentFlags(), "format", "output")
 	root.PersistentPreRunE = func(command *cobra.Command, _ []string) error {
-		if name := command.Name(); name == "help" || name == "man" || strings.HasPrefix(name, cobra.ShellCompRequestCmd) || command.Parent() != nil && command.Parent().Name() == "completion" {
+		if isHelpOrCompletion(command) {
 			return nil // these must work even with invalid settings
 		}
 		if err := s.Settings().Fill(command); err != nil {
@@ -112,4 +112,12 @@ commands, flags, groups and topics.`
 	cmdline.UseSharedParsers(root)
 	addCompletions(s, root)
 	return root
+}
+
+func isHelpOrCompletion(command *cobra.Command) bool {
+	name := command.Name()
+	if name == "help" || name == "man" || strings.HasPrefix(name, cobra.ShellCompRequestCmd) {
+		return true
+	}
+	return command.HasParent() && command.Parent().Name() == "completion"
 }

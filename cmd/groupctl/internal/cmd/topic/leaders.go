@@ -127,10 +127,11 @@ func (f leaderFilter) apply(answer *inspect.Answer[[]inspect.Partition]) {
 }
 
 func (f leaderFilter) matches(p inspect.Partition) bool {
-	return f.notPreferred && p.NotPreferred() ||
-		f.underReplicated && p.UnderReplicated ||
-		f.underMinISR && p.UnderMinISR != nil && *p.UnderMinISR ||
-		f.offline && p.Offline
+	notPreferred := f.notPreferred && p.NotPreferred()
+	underReplicated := f.underReplicated && p.UnderReplicated
+	underMinISR := f.underMinISR && p.UnderMinISR != nil && *p.UnderMinISR
+	offline := f.offline && p.Offline
+	return notPreferred || underReplicated || underMinISR || offline
 }
 
 func leadersTable(t *output.Table, rows []inspect.Partition) {
