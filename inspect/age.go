@@ -122,7 +122,8 @@ func (in *Inspector) addTransactions(ctx context.Context, groups map[string]*Gro
 			}
 			if position.Blocked() {
 				row.Transaction = &watch.Transaction{Offset: position.Stable}
-				blocked, stable[row.id()] = append(blocked, row), position.Stable
+				blocked = append(blocked, row)
+				stable[row.id()] = position.Stable
 			}
 		}
 	}

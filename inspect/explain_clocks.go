@@ -114,7 +114,8 @@ func (c *clocks) warnings(group string) (all []Problem) {
 	var skews []time.Duration
 	for _, p := range slices.SortedFunc(maps.Keys(c.producers), rpc.ComparePartitions) {
 		if skew := c.producers[p] - c.coordinator; skew.Abs() > clockTolerance {
-			names, skews = append(names, fmt.Sprintf("%s-%d", p.Topic, p.Partition)), append(skews, skew)
+			names = append(names, fmt.Sprintf("%s-%d", p.Topic, p.Partition))
+			skews = append(skews, skew)
 		}
 	}
 	if len(names) > 0 {

@@ -119,10 +119,11 @@ func (in *Inspector) backlogs(ctx context.Context, group *Group, observed []expl
 	for _, row := range group.Lag.Partitions {
 		b := &explain.Backlog{Topic: row.Topic, Partition: row.Partition, Committed: row.Committed, Record: row.Next, Transaction: row.Transaction}
 		var since time.Time
-		switch first, ok := arrived[row.id()]; {
+		first, hasArrival := arrived[row.id()]
+		switch {
 		case row.Unsubscribed:
 			continue
-		case ok:
+		case hasArrival:
 			position := row.position(first.offset)
 			position.From, position.Uncommitted = first.offset, true
 			if position.Blocked() {
@@ -134,7 +135,7 @@ func (in *Inspector) backlogs(ctx context.Context, group *Group, observed []expl
 		case !assigned[row.id()].IsZero():
 			unclear = append(unclear, fmt.Sprintf("%s-%d", row.Topic, row.Partition))
 			continue
-		case row.Lag == nil, row.DueIn != nil, row.Age != nil && *row.Age == 0 && row.Next == nil, row.Age == nil && !row.position(progress.Unread).HasBacklog():
+		case !hasDueRecord(row):
 			continue
 		default:
 			since, b.Unconfirmed = timer.waitingSince(row)
@@ -153,6 +154,17 @@ func (in *Inspector) backlogs(ctx context.Context, group *Group, observed []expl
 		found = append(found, explain.Observation{At: now, Source: explain.SourcePoll, Backlog: b})
 	}
 	return found, unclear
+}
+
+// hasDueRecord reports whether a record waits at the committed offset, other than a retry that is not yet due.
+func hasDueRecord(row PartitionLag) bool {
+	switch {
+	case row.Lag == nil, row.DueIn != nil:
+		return false
+	case row.Age == nil:
+		return row.position(progress.Unread).HasBacklog()
+	}
+	return *row.Age != 0 || row.Next != nil
 }
 
 func refOf(m *Member) *watch.MemberRef {
@@ -191,7 +203,8 @@ func (t backlogTimer) arrival(p rpc.PartitionID, offset int64, timestamp time.Ti
 		timestamp = timestamp.Add(t.clocks.coordinator - ahead)
 	}
 	after, by := t.samples.arrival(p, offset)
-	switch by = cmp.Or(by, t.now); {
+	by = cmp.Or(by, t.now)
+	switch {
 	case !timestamp.Before(after) && !timestamp.After(by.Add(clockTolerance)):
 		return timestamp
 	case !after.IsZero():

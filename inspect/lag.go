@@ -389,7 +389,8 @@ func (l *lagReader) addLag(group *Group, count int, topics map[string]*rpc.Topic
 		hidden := committed == nil && t != nil && t.Err == kerr.TopicAuthorizationFailed
 		isUnreadable := committed != nil && committed.Err != nil
 		if isUnreadable {
-			unreadable, why = append(unreadable, fmt.Sprintf("%s-%d", row.Topic, row.Partition)), cmp.Or(why, committed.Err)
+			unreadable = append(unreadable, fmt.Sprintf("%s-%d", row.Topic, row.Partition))
+			why = cmp.Or(why, committed.Err)
 		}
 		lag.add(row, failed || hidden || isUnreadable)
 		if row.Lag != nil && row.Member != nil {

@@ -91,7 +91,8 @@ func (c *counter) Handle(ctx context.Context, records []*kgo.Record) error {
 	var totals []int64
 	for key := range updated {
 		updated[key] += c.counts[key]
-		keys, totals = append(keys, []byte(key)), append(totals, updated[key])
+		keys = append(keys, []byte(key))
+		totals = append(totals, updated[key])
 	}
 	// The transaction is a single statement. A process that is paused between BEGIN and COMMIT would
 	// keep its row lock, and block the next owner's Start.

@@ -47,7 +47,8 @@ func split(text string) (between, numbers []string) {
 		if isID(number) {
 			number = anyNumber
 		}
-		between, numbers = append(between, text[at:word[0]]), append(numbers, number)
+		between = append(between, text[at:word[0]])
+		numbers = append(numbers, number)
 		at = word[1]
 	}
 	return append(between, text[at:]), numbers

@@ -81,7 +81,8 @@ func (e *Exporter) rows() ([]groupRow, []partitionRow, omitted) {
 		}
 		row := groupRow{group: e.groups[name], stalls: e.groups[name].stalls()}
 		row.lag, row.stable, row.age = row.sums()
-		groups, budget = append(groups, row), budget-row.members.series()
+		groups = append(groups, row)
+		budget -= row.members.series()
 	}
 	if limit := max(1, budget/perGroup, e.options.MaxSeries/(perGroup+perMembers)); len(groups) > limit {
 		left.groups = len(groups) - limit

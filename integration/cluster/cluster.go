@@ -222,7 +222,8 @@ func (c *Cluster) setState(id int32, state nodeState) {
 func (c *Cluster) runningNodes() (ids []int32, seeds []string) {
 	for _, id := range c.NodeIDs() {
 		if n, err := c.node(id); err == nil && n.state == running {
-			ids, seeds = append(ids, id), append(seeds, n.address)
+			ids = append(ids, id)
+			seeds = append(seeds, n.address)
 		}
 	}
 	return ids, seeds

@@ -153,7 +153,8 @@ func reap(names []string) error {
 		var errs []error
 		for _, name := range names {
 			n, err := engine.removeCluster(ctx, name)
-			found, errs = found+n, append(errs, err)
+			found += n
+			errs = append(errs, err)
 		}
 		quiet++
 		if err = errors.Join(errs...); err != nil || found > 0 {

@@ -81,7 +81,7 @@ func (t *trial) runStateful(ctx context.Context, g *group) (phases []phase, err 
 	if err := t.settle(ctx, g); err != nil {
 		return nil, err
 	}
-	for _, step := range []struct {
+	steps := []struct {
 		name string
 		do   func() error
 	}{
@@ -93,7 +93,8 @@ func (t *trial) runStateful(ctx context.Context, g *group) (phases []phase, err 
 			return t.settle(ctx, g)
 		}},
 		{"Rolling deploy", func() error { return t.surge(ctx, g) }},
-	} {
+	}
+	for _, step := range steps {
 		s := ledger.Span{From: time.Now()}
 		if err := step.do(); err != nil {
 			return nil, err

@@ -44,7 +44,8 @@ func repeatedTable(results []result, d disruption) string {
 		var waited, longest []float64
 		for _, r := range results {
 			if f := r.Impacts[d]; r.Setup == s.Name {
-				waited, longest = append(waited, f.Waited.Seconds()), append(longest, f.Waits.Longest.Seconds())
+				waited = append(waited, f.Waited.Seconds())
+				longest = append(longest, f.Waits.Longest.Seconds())
 			}
 		}
 		if n := len(waited); n > 0 {

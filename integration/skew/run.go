@@ -58,7 +58,8 @@ func measure(ctx context.Context, p plan, seeds []string) (results, error) {
 		if _, err := env.admin.CreateTopic(ctx, partitions, -1, nil, t.name); err != nil {
 			return nil, fmt.Errorf("create topic %s: %w", t.name, err)
 		}
-		topics, groups = append(topics, t), append(groups, newGroups(p, t)...)
+		topics = append(topics, t)
+		groups = append(groups, newGroups(p, t)...)
 	}
 
 	for _, t := range topics {

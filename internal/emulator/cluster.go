@@ -85,7 +85,8 @@ func Start(config Config) (*Cluster, error) {
 		endpoints: map[int32]endpoint{}, groups: map[string]*group{}, stopped: map[int32]time.Time{}, connections: map[*connection]struct{}{},
 	}
 	for id := int32(1); id <= config.Brokers; id++ {
-		c.brokers, c.endpoints[id] = append(c.brokers, id), endpoint{fmt.Sprint("broker-", id), 9092}
+		c.brokers = append(c.brokers, id)
+		c.endpoints[id] = endpoint{fmt.Sprint("broker-", id), 9092}
 	}
 	for number := range int32(Partitions) {
 		c.metadata.Partitions = append(c.metadata.Partitions, c.place(Topic, number, topicReplicas))
@@ -128,7 +129,8 @@ func Listen(config Config, port int) (*Cluster, error) {
 			return nil, err
 		}
 		c.endpoints[id] = endpoint{"127.0.0.1", int32(listener.Addr().(*net.TCPAddr).Port)}
-		c.listeners, port = append(c.listeners, listener), 0
+		c.listeners = append(c.listeners, listener)
+		port = 0 // the other brokers use free ports
 	}
 	for i, listener := range c.listeners { // only now are the endpoints complete
 		c.accepting.Go(func() { c.accept(c.brokers[i], listener) })

@@ -63,7 +63,8 @@ func (c *Cluster) correctPartitionsLocked(response *kmsg.DescribeTopicPartitions
 			p.Replicas = known.Replicas
 			p.ISR = known.ISR
 			p.OfflineReplicas = c.offlineLocked(known)
-			p.EligibleLeaderReplicas, p.LastKnownELR = append([]int32{}, known.ELR...), append([]int32{}, known.LastKnownELR...)
+			p.EligibleLeaderReplicas = append([]int32{}, known.ELR...)
+			p.LastKnownELR = append([]int32{}, known.LastKnownELR...)
 		}
 	}
 }

@@ -42,7 +42,8 @@ func (c *Cluster) describeQuorum(request *kmsg.DescribeQuorumRequest) kmsg.Respo
 		quorum.CurrentVoters = append(quorum.CurrentVoters, voter)
 	}
 	topic := kmsg.NewDescribeQuorumResponseTopic()
-	topic.Topic, topic.Partitions = "__cluster_metadata", append(topic.Partitions, quorum)
+	topic.Topic = "__cluster_metadata"
+	topic.Partitions = append(topic.Partitions, quorum)
 	response := request.ResponseKind().(*kmsg.DescribeQuorumResponse)
 	response.Topics = append(response.Topics, topic)
 	return response

@@ -52,6 +52,7 @@ package otel
 
 import (
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/plugin/kotel"
@@ -71,12 +72,14 @@ import (
 // If Config.Client already has kotel hooks, use Monitor and OnEvent instead.
 func Instrument(config *member.Config, options ...Option) {
 	s := newSettings(options)
-	config.Client = append(config.Client[:len(config.Client):len(config.Client)], kgo.WithHooks(kotel.NewKotel(
-		kotel.WithTracer(kotel.NewTracer(kotel.TracerProvider(s.traces), kotel.TracerPropagator(s.propagator), kotel.ConsumerGroup(config.Group))),
-		kotel.WithMeter(kotel.NewMeter(kotel.MeterProvider(s.metrics))),
-	).Hooks()...))
-	config.Monitors = append(config.Monitors[:len(config.Monitors):len(config.Monitors)], Monitor(config.Group, options...))
-	count, own := OnEvent(config.Group, options...), config.OnEvent
+	tracer := kotel.NewTracer(kotel.TracerProvider(s.traces), kotel.TracerPropagator(s.propagator), kotel.ConsumerGroup(config.Group))
+	meter := kotel.NewMeter(kotel.MeterProvider(s.metrics))
+	hooks := kotel.NewKotel(kotel.WithTracer(tracer), kotel.WithMeter(meter)).Hooks()
+	// Clip, because other configs may share these slices.
+	config.Client = append(slices.Clip(config.Client), kgo.WithHooks(hooks...))
+	config.Monitors = append(slices.Clip(config.Monitors), Monitor(config.Group, options...))
+	count := OnEvent(config.Group, options...)
+	own := config.OnEvent
 	config.OnEvent = func(e member.Event) {
 		count(e)
 		if own != nil {

@@ -191,16 +191,8 @@ const (
 // ListOffset returns the first offset at or after timestamp (in milliseconds), or ErrNoOffset if
 // there is none. It also accepts timestampStart and timestampEnd.
 func (l *LogReader) ListOffset(ctx context.Context, timestamp int64) (int64, error) {
-	req := kmsg.NewPtrListOffsetsRequest()
-	req.ReplicaID = -1
-	topic := kmsg.NewListOffsetsRequestTopic()
-	topic.Topic = OffsetsTopicName
-	partition := kmsg.NewListOffsetsRequestTopicPartition()
-	partition.Partition = l.Partition
-	partition.Timestamp = timestamp
-	partition.CurrentLeaderEpoch = -1
-	topic.Partitions = append(topic.Partitions, partition)
-	req.Topics = append(req.Topics, topic)
+	id := PartitionID{Topic: OffsetsTopicName, Partition: l.Partition}
+	req := offsetsRequest([]PartitionID{id}, func(PartitionID) int64 { return timestamp })
 	resp, err := One[*kmsg.ListOffsetsResponse](ctx, l.Cluster, l.Node, req)
 	if err != nil {
 		return 0, err

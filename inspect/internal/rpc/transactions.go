@@ -32,7 +32,8 @@ func (cluster *Cluster) OpenTransactions(ctx context.Context, topics map[string]
 		mu.Lock()
 		defer mu.Unlock()
 		for p, id := range producers {
-			open[p].ProducerID, byProducer[id] = &id, append(byProducer[id], open[p])
+			open[p].ProducerID = &id
+			byProducer[id] = append(byProducer[id], open[p])
 		}
 	})
 	cancel()

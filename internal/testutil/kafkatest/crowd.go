@@ -37,55 +37,17 @@ func (c Crowd) Serve(t testing.TB, fake *Cluster) {
 	t.Helper()
 	described := make(map[string]kmsg.DescribeGroupsResponseGroup, c.Groups)
 	committed := make(map[string]kmsg.OffsetFetchResponseGroup, c.Groups)
-	ids := make([][16]byte, c.Topics)
-	for i := range ids {
-		if ids[i] = fake.TopicInfo(TopicName(i)).TopicID; ids[i] == ([16]byte{}) {
-			t.Fatalf("topic %s is missing from the fake cluster: pass Crowd.Seed to NewCluster", TopicName(i))
+	ids := make(map[string][16]byte, c.Topics)
+	for n := range c.Topics {
+		topic := TopicName(n)
+		ids[topic] = fake.TopicInfo(topic).TopicID
+		if ids[topic] == ([16]byte{}) {
+			t.Fatalf("topic %s is missing from the fake cluster: pass Crowd.Seed to NewCluster", topic)
 		}
 	}
-	seats := c.Groups * c.Members
-	each := c.Topics * c.Partitions / seats
 	for n := range c.Groups {
-		name := GroupName(n)
-		group, commits := kmsg.NewDescribeGroupsResponseGroup(), kmsg.NewOffsetFetchResponseGroup()
-		group.Group = name
-		group.State = "Stable"
-		group.ProtocolType = "consumer"
-		group.Protocol = "range"
-		commits.Group = name
-		for m := range c.Members {
-			assignment := kmsg.NewConsumerMemberAssignment()
-			for p := (n*c.Members + m) * each; p < (n*c.Members+m+1)*each; p++ {
-				topic, partition := p/c.Partitions, int32(p%c.Partitions)
-				if last := len(assignment.Topics) - 1; last < 0 || assignment.Topics[last].Topic != TopicName(topic) {
-					of := kmsg.NewConsumerMemberAssignmentTopic()
-					of.Topic = TopicName(topic)
-					assignment.Topics = append(assignment.Topics, of)
-				}
-				of := &assignment.Topics[len(assignment.Topics)-1]
-				of.Partitions = append(of.Partitions, partition)
-				if last := len(commits.Topics) - 1; last < 0 || commits.Topics[last].Topic != TopicName(topic) {
-					of := kmsg.NewOffsetFetchResponseGroupTopic()
-					of.Topic, of.TopicID = TopicName(topic), ids[topic]
-					commits.Topics = append(commits.Topics, of)
-				}
-				one := kmsg.NewOffsetFetchResponseGroupTopicPartition()
-				one.Partition = partition
-				in := &commits.Topics[len(commits.Topics)-1]
-				in.Partitions = append(in.Partitions, one)
-			}
-			metadata := kmsg.NewConsumerMemberMetadata()
-			metadata.Version, metadata.Topics = 1, []string{c.Subscribed}
-			if c.Subscribed == "" {
-				metadata.Topics[0] = assignment.Topics[0].Topic
-			}
-			member := kmsg.NewDescribeGroupsResponseGroupMember()
-			member.MemberID = MemberID(name, m)
-			member.ClientID, member.ClientHost = "consumer-1", "/10.0.0.7"
-			member.ProtocolMetadata, member.MemberAssignment = metadata.AppendTo(nil), assignment.AppendTo(nil)
-			group.Members = append(group.Members, member)
-		}
-		described[name], committed[name] = group, commits
+		described[GroupName(n)] = c.describe(n)
+		committed[GroupName(n)] = c.commits(n, ids)
 	}
 	fake.ControlKey(int16(kmsg.ListGroups), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
@@ -106,8 +68,8 @@ func (c Crowd) Serve(t testing.TB, fake *Cluster) {
 		fake.KeepControl()
 		resp := req.ResponseKind().(*kmsg.DescribeGroupsResponse)
 		for _, group := range req.(*kmsg.DescribeGroupsRequest).Groups {
-			known, is := described[group]
-			if !is {
+			known, ok := described[group]
+			if !ok {
 				known = kmsg.NewDescribeGroupsResponseGroup()
 				known.Group, known.State = group, "Dead"
 			}
@@ -118,11 +80,70 @@ func (c Crowd) Serve(t testing.TB, fake *Cluster) {
 	fake.ControlKey(int16(kmsg.OffsetFetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
 		resp := req.ResponseKind().(*kmsg.OffsetFetchResponse)
-		for _, asked := range req.(*kmsg.OffsetFetchRequest).Groups {
-			resp.Groups = append(resp.Groups, committed[asked.Group])
+		for _, requested := range req.(*kmsg.OffsetFetchRequest).Groups {
+			resp.Groups = append(resp.Groups, committed[requested.Group])
 		}
 		return resp, nil, true
 	})
+}
+
+// describe returns the description of the nth group.
+func (c Crowd) describe(n int) kmsg.DescribeGroupsResponseGroup {
+	group := kmsg.NewDescribeGroupsResponseGroup()
+	group.Group = GroupName(n)
+	group.State = "Stable"
+	group.ProtocolType = "consumer"
+	group.Protocol = "range"
+	for m := range c.Members {
+		assignment := kmsg.NewConsumerMemberAssignment()
+		assignment.Topics = c.ownedBy(n*c.Members+m, 1)
+		metadata := kmsg.NewConsumerMemberMetadata()
+		metadata.Version = 1
+		metadata.Topics = []string{c.Subscribed}
+		if c.Subscribed == "" {
+			metadata.Topics[0] = assignment.Topics[0].Topic
+		}
+		member := kmsg.NewDescribeGroupsResponseGroupMember()
+		member.MemberID = MemberID(group.Group, m)
+		member.ClientID = "consumer-1"
+		member.ClientHost = "/10.0.0.7"
+		member.ProtocolMetadata = metadata.AppendTo(nil)
+		member.MemberAssignment = assignment.AppendTo(nil)
+		group.Members = append(group.Members, member)
+	}
+	return group
+}
+
+// commits returns the committed offsets of the nth group.
+func (c Crowd) commits(n int, topicIDs map[string][16]byte) kmsg.OffsetFetchResponseGroup {
+	group := kmsg.NewOffsetFetchResponseGroup()
+	group.Group = GroupName(n)
+	for _, owned := range c.ownedBy(n*c.Members, c.Members) {
+		topic := kmsg.NewOffsetFetchResponseGroupTopic()
+		topic.Topic = owned.Topic
+		topic.TopicID = topicIDs[owned.Topic]
+		for _, number := range owned.Partitions {
+			partition := kmsg.NewOffsetFetchResponseGroupTopicPartition()
+			partition.Partition = number
+			topic.Partitions = append(topic.Partitions, partition)
+		}
+		group.Topics = append(group.Topics, topic)
+	}
+	return group
+}
+
+// ownedBy returns the partitions of count consecutive members, which are numbered across all groups.
+func (c Crowd) ownedBy(first, count int) (topics []kmsg.ConsumerMemberAssignmentTopic) {
+	perMember := c.Topics * c.Partitions / (c.Groups * c.Members)
+	for p := first * perMember; p < (first+count)*perMember; p++ {
+		number := int32(p % c.Partitions)
+		if len(topics) == 0 || number == 0 {
+			topics = append(topics, kmsg.ConsumerMemberAssignmentTopic{Topic: TopicName(p / c.Partitions)})
+		}
+		last := &topics[len(topics)-1]
+		last.Partitions = append(last.Partitions, number)
+	}
+	return topics
 }
 
 // Seed creates the topics of a crowd in a fake cluster.

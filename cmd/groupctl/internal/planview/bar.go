@@ -25,7 +25,8 @@ func Number(n float64) string {
 	units := []string{"", "k", "M", "G", "T", "P", "E"}
 	unit := 0
 	for math.Abs(n) >= 999.5 && unit < len(units)-1 {
-		n, unit = n/1000, unit+1
+		n /= 1000
+		unit++
 	}
 	switch {
 	case math.Abs(n) >= 999.5:

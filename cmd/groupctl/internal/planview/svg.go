@@ -316,7 +316,8 @@ func (d *drawing) legendRows() [][]legendEntry {
 	room := 0.0
 	for _, e := range entries {
 		if room < e.width {
-			rows, room = append(rows, nil), d.width-marginRight-24
+			rows = append(rows, nil)
+			room = d.width - marginRight - 24
 		}
 		rows[len(rows)-1] = append(rows[len(rows)-1], e)
 		room -= e.width

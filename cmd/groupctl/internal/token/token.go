@@ -67,7 +67,8 @@ var (
 
 // checked rejects text that cannot be a token, and reads the expiry of a JWT.
 func (i issued) checked() (issued, error) {
-	switch i.text = strings.TrimSpace(i.text); {
+	i.text = strings.TrimSpace(i.text)
+	switch {
 	case i.text == "":
 		return i, errEmpty
 	case strings.ContainsFunc(i.text, func(r rune) bool { return r <= ' ' || r > '~' }):

@@ -59,7 +59,7 @@ Needs DESCRIBE and READ on the topic __consumer_offsets.`,
 	flags.Int64Var(&within.From, "from", 0, "skip entries before this offset")
 	flags.StringSliceVar(&kinds, "kind", nil, "only entries of these kinds, such as generation,member")
 	flags.Int64Var(&records, "records", 0, "maximum number of records to read, including those of other groups (default 500000, or 64 MiB)")
-	cmdline.CompleteValues(command, "kind", strings.Split(kindNames(), ", ")...)
+	cmdline.CompleteValues(command, "kind", kindNames()...)
 	command.RunE = func(command *cobra.Command, args []string) error {
 		now := time.Now()
 		from, err := cmdline.ParseTime("since", since, now, s.Warn)
@@ -75,7 +75,7 @@ Needs DESCRIBE and READ on the topic __consumer_offsets.`,
 		}
 		for _, kind := range kinds {
 			if !slices.Contains(logKinds, inspect.LogKind(kind)) {
-				return exit.Usagef("unknown --kind %q; use one or more of %s", kind, kindNames())
+				return exit.Usagef("unknown --kind %q; use one or more of %s", kind, strings.Join(kindNames(), ", "))
 			}
 			within.Kinds = append(within.Kinds, inspect.LogKind(kind))
 		}
@@ -97,16 +97,16 @@ Needs DESCRIBE and READ on the topic __consumer_offsets.`,
 
 func kindsInHelp() string {
 	var lines []string
-	for some := range slices.Chunk(strings.Split(kindNames(), ", "), 6) {
-		lines = append(lines, "  "+strings.Join(some, ", "))
+	for names := range slices.Chunk(kindNames(), 6) {
+		lines = append(lines, "  "+strings.Join(names, ", "))
 	}
 	return strings.Join(lines, "\n")
 }
 
-func kindNames() string {
-	texts := make([]string, len(logKinds))
+func kindNames() []string {
+	names := make([]string, len(logKinds))
 	for i, kind := range logKinds {
-		texts[i] = string(kind)
+		names[i] = string(kind)
 	}
-	return strings.Join(texts, ", ")
+	return names
 }

@@ -174,13 +174,13 @@ func (f planFlags) options() (offline.Options, error) {
 // parsePin parses TOPIC[:PARTITIONS]=instance:NAME or TOPIC[:PARTITIONS]=label:KEY=VALUE. Topic names
 // cannot contain a colon or an equals sign.
 func parsePin(text string) (assign.Pin, bool) {
-	what, whom, found := strings.Cut(text, "=")
-	topic, partitions, err := parse.TopicPartitions(what)
+	selection, owner, found := strings.Cut(text, "=")
+	topic, partitions, err := parse.TopicPartitions(selection)
 	pin := assign.Pin{Topic: topic, Partitions: partitions}
 	if !found || err != nil {
 		return pin, false
 	}
-	kind, name, _ := strings.Cut(whom, ":")
+	kind, name, _ := strings.Cut(owner, ":")
 	switch kind {
 	case "instance":
 		pin.Instance = name
