@@ -302,7 +302,7 @@ func (in *Inspector) describe(ctx context.Context, groups []string, brokers []km
 func (in *Inspector) describeUnlisted(ctx context.Context, groups []string, brokers []kmsg.MetadataResponseBroker, listing rpc.Listing, topic *rpc.OffsetsTopic, d *descriptions) {
 	var at map[string]int32
 	switch {
-	case topic.Absent && !topic.Concealed:
+	case topic.IsKnownAbsent():
 		for _, group := range groups {
 			d.notFound(group)
 		}
@@ -341,8 +341,7 @@ func (in *Inspector) describeUnlisted(ctx context.Context, groups []string, brok
 		for i := range types {
 			answer := results[i][group]
 			switch {
-			case errors.Is(answer.err, kerr.GroupIDNotFound), errors.Is(answer.err, kerr.UnsupportedVersion):
-				// The group has another type, or the brokers do not support this one.
+			case rpc.RulesOutType(answer.err):
 			case answer.err != nil:
 				failure = cmp.Or(failure, answer.err)
 			case found == nil, len(found.group.Members) == 0 && len(answer.group.Members) > 0:

@@ -42,7 +42,11 @@ func (c *coordinatorWatch) search(ctx context.Context) {
 		return
 	}
 	all := true
-	rpc.Batches(names, watchBatch, func(batch []string) { all = c.searchFor(ctx, batch) && all })
+	for batch := range slices.Chunk(names, watchBatch) {
+		if !c.searchFor(ctx, batch) {
+			all = false
+		}
+	}
 	if !all {
 		return
 	}

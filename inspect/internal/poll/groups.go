@@ -134,7 +134,11 @@ func (c *coordinatorWatch) run(ctx context.Context) {
 			described = time.Now()
 			for _, groupType := range rpc.GroupTypes() {
 				all := true
-				rpc.Batches(c.groupsOf(groupType), watchBatch, func(batch []string) { all = c.describe(ctx, groupType, batch) && all })
+				for batch := range slices.Chunk(c.groupsOf(groupType), watchBatch) {
+					if !c.describe(ctx, groupType, batch) {
+						all = false
+					}
+				}
 				if all {
 					c.clearFailure(ctx, groupType)
 				}
@@ -247,8 +251,7 @@ func (c *coordinatorWatch) describe(ctx context.Context, groupType string, group
 			switch {
 			case d.Err == nil:
 				c.confirmType(d.Name, groupType, &snapshot, d.Group)
-			case errors.Is(d.Err, kerr.GroupIDNotFound), errors.Is(d.Err, kerr.UnsupportedVersion):
-				// Kafka 3.9 advertises the APIs of disabled group types, and rejects each group.
+			case rpc.RulesOutType(d.Err):
 				c.ruleOutType(d.Name, groupType, &snapshot)
 			case rpc.CoordinatorMoved(d.Err):
 				c.reject(d.Name, groupType, &snapshot)

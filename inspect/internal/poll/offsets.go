@@ -107,15 +107,13 @@ func (w *watcher) groupsAt(node int32) []string {
 // readCommitted reads the committed offsets of one coordinator's groups. Brokers before Kafka 3.0
 // need one request per group.
 func (l *lagPoll) readCommitted(ctx context.Context, node int32) {
-	lost := false
-	rpc.Batches(l.groupsAt(node), watchBatch, func(batch []string) {
-		for len(batch) > 0 && !lost { // after a failure, each further batch would time out too
+	for batch := range slices.Chunk(l.groupsAt(node), watchBatch) {
+		for len(batch) > 0 {
 			resp, at, err := sendLimited[*kmsg.OffsetFetchResponse](ctx, l.watcher, node, false, pollTimeout, rpc.BatchedOffsetFetch{OffsetFetchRequest: rpc.CommitsRequest(batch)})
 			if err != nil {
-				lost = true
 				l.markPartial()
 				l.fail(node, at, err, fmt.Sprintf("read the committed offsets on broker %d", node), "DESCRIBE on each group")
-				return
+				return // each further batch would time out too
 			}
 			results := map[string]rpc.GroupResult[*rpc.GroupCommits]{}
 			batch = rpc.ReadCommits(resp, batch, results)
@@ -123,7 +121,7 @@ func (l *lagPoll) readCommitted(ctx context.Context, node int32) {
 				l.addCommitted(node, at, group, results[group])
 			}
 		}
-	})
+	}
 }
 
 func (l *lagPoll) addCommitted(node int32, at time.Time, group string, commits rpc.GroupResult[*rpc.GroupCommits]) {

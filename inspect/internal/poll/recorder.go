@@ -121,7 +121,7 @@ func (r *Recorder) findByDescribing(ctx context.Context, topic *rpc.OffsetsTopic
 	switch {
 	case !topic.MayBeAbsent():
 		return kerr.CoordinatorNotAvailable // the topic was just created
-	case topic.Absent && !topic.Concealed:
+	case topic.IsKnownAbsent():
 		return kerr.GroupIDNotFound
 	case len(listing.Problems) > 0:
 		return listing.Problems[0]
@@ -161,7 +161,7 @@ func (r *Recorder) poll(ctx context.Context) {
 				}
 			}
 		}
-		if !errors.Is(err, kerr.GroupIDNotFound) && !errors.Is(err, kerr.UnsupportedVersion) {
+		if !rpc.RulesOutType(err) {
 			failure = err
 			break
 		}

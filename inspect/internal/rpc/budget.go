@@ -40,15 +40,6 @@ func Sleep(ctx context.Context, wait time.Duration) bool {
 	}
 }
 
-// Batches calls each with consecutive chunks of at most size names.
-func Batches(names []string, size int, each func([]string)) {
-	for len(names) > 0 {
-		n := min(size, len(names))
-		each(names[:n])
-		names = names[n:]
-	}
-}
-
 // EachNode calls each for all brokers concurrently, so that a hung broker does not delay the
 // others.
 func EachNode(nodes []int32, each func(node int32)) {

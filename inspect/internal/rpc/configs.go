@@ -3,6 +3,7 @@ package rpc
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -28,7 +29,9 @@ type TopicConfigs struct {
 // TopicConfigs reads the named configuration values of topics by DescribeConfigs.
 func (cluster *Cluster) TopicConfigs(ctx context.Context, topics []string, names ...string) TopicConfigs {
 	configs := TopicConfigs{names: names, values: make(map[string]map[string]string, len(topics)), reasons: problem.NewReasons()}
-	Batches(topics, configBatch, func(batch []string) { cluster.readConfigs(ctx, batch, configs) })
+	for batch := range slices.Chunk(topics, configBatch) {
+		cluster.readConfigs(ctx, batch, configs)
+	}
 	return configs
 }
 

@@ -81,6 +81,11 @@ type CoordinatorOrProblem struct {
 	Problem *problem.Problem
 }
 
+func (kind CoordinatorKind) lookupFailed(name string, err error) CoordinatorOrProblem {
+	p := problem.From(err, name, fmt.Sprintf("find the coordinator of %q", name), kind.ACL(name))
+	return CoordinatorOrProblem{Problem: &p}
+}
+
 // FindCoordinators looks up the coordinators of groups, bypassing the client's cache. The result
 // has an entry for every group.
 func (cluster *Cluster) FindCoordinators(ctx context.Context, groups []string) map[string]CoordinatorOrProblem {
@@ -137,8 +142,7 @@ func (cluster *Cluster) findBatch(ctx context.Context, kind CoordinatorKind, bat
 		if err == nil {
 			err = errUnexpectedType
 		}
-		p := problem.From(err, name, fmt.Sprintf("find the coordinator of %q", name), kind.ACL(name))
-		found[name] = CoordinatorOrProblem{Problem: &p}
+		found[name] = kind.lookupFailed(name, err)
 	}
 	ctx, cancel := Step(ctx, 1)
 	defer cancel()
@@ -266,8 +270,7 @@ func (cluster *Cluster) ConcealedCoordinators(ctx context.Context, brokers []kms
 			continue
 		}
 		err := cmp.Or[error](failed[group], kerr.CoordinatorNotAvailable)
-		p := problem.From(err, group, fmt.Sprintf("find the coordinator of %q", group), GroupKind.ACL(group))
-		found[group] = CoordinatorOrProblem{Problem: &p}
+		found[group] = GroupKind.lookupFailed(group, err)
 	}
 	return found
 }
@@ -279,34 +282,30 @@ func (cluster *Cluster) ConcealedCoordinators(ctx context.Context, brokers []kms
 func (cluster *Cluster) CoordinatorsByDescribing(ctx context.Context, brokers []kmsg.MetadataResponseBroker, groups []string) (map[string]int32, map[string]error) {
 	at, failed := map[string]int32{}, map[string]error{}
 	var mu sync.Mutex
-	var wg sync.WaitGroup
-	slots := make(chan struct{}, MaxConcurrentBrokers)
-	for _, broker := range brokers {
-		slots <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-slots }()
-			Batches(groups, groupBatch, func(batch []string) {
-				resp, err := One[*kmsg.DescribeGroupsResponse](ctx, cluster, broker.NodeID, DescribeRequest(wire.TypeClassic, batch))
-				mu.Lock()
-				defer mu.Unlock()
-				if err != nil {
-					for _, group := range batch {
-						failed[group] = err
-					}
-					return
-				}
-				for i := range resp.Groups {
-					switch err := kerr.ErrorForCode(resp.Groups[i].ErrorCode); {
-					case IsFromCoordinator(err):
-						at[resp.Groups[i].Group] = broker.NodeID
-					case !CoordinatorMoved(err):
-						failed[resp.Groups[i].Group] = err
-					}
-				}
-			})
-		})
+	describe := func(node int32, batch []string) {
+		resp, err := One[*kmsg.DescribeGroupsResponse](ctx, cluster, node, DescribeRequest(wire.TypeClassic, batch))
+		mu.Lock()
+		defer mu.Unlock()
+		if err != nil {
+			for _, group := range batch {
+				failed[group] = err
+			}
+			return
+		}
+		for i := range resp.Groups {
+			switch err := kerr.ErrorForCode(resp.Groups[i].ErrorCode); {
+			case IsFromCoordinator(err):
+				at[resp.Groups[i].Group] = node
+			case !CoordinatorMoved(err):
+				failed[resp.Groups[i].Group] = err
+			}
+		}
 	}
-	wg.Wait()
+	EachNode(NodesOf(brokers), func(node int32) {
+		for batch := range slices.Chunk(groups, groupBatch) {
+			describe(node, batch)
+		}
+	})
 	return at, failed
 }
 
@@ -395,28 +394,24 @@ func sendToCoordinators[T any](ctx context.Context, cluster *Cluster, groups []s
 		}
 	}
 	var mu sync.Mutex
-	var wg sync.WaitGroup
-	slots := make(chan struct{}, MaxConcurrentBrokers)
-	for _, node := range wire.SortedKeys(byNode) {
-		slots <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-slots }()
-			Batches(byNode[node], groupBatch, func(batch []string) {
-				results, err := send(ctx, node, batch)
-				if err == nil {
-					err = ErrOmitted
-				}
-				mu.Lock()
-				defer mu.Unlock()
-				for _, group := range batch {
-					if one, ok := results[group]; ok {
-						all[group] = one
-					} else {
-						all[group] = GroupResult[T]{Err: err}
-					}
-				}
-			})
-		})
+	sendBatch := func(node int32, batch []string) {
+		results, err := send(ctx, node, batch)
+		if err == nil {
+			err = ErrOmitted
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		for _, group := range batch {
+			if one, ok := results[group]; ok {
+				all[group] = one
+			} else {
+				all[group] = GroupResult[T]{Err: err}
+			}
+		}
 	}
-	wg.Wait()
+	EachNode(wire.SortedKeys(byNode), func(node int32) {
+		for batch := range slices.Chunk(byNode[node], groupBatch) {
+			sendBatch(node, batch)
+		}
+	})
 }

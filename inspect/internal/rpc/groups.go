@@ -20,6 +20,12 @@ func GroupTypes() []string {
 	return []string{wire.TypeClassic, wire.TypeConsumer, wire.TypeShare, wire.TypeStreams}
 }
 
+// RulesOutType reports whether the error of a describe request means that the group does not exist with
+// that request's type. Kafka 3.9 advertises the APIs of disabled group types, and rejects each group.
+func RulesOutType(err error) bool {
+	return errors.Is(err, kerr.GroupIDNotFound) || errors.Is(err, kerr.UnsupportedVersion)
+}
+
 // ListRequest builds a ListGroups request.
 func ListRequest() kmsg.Request { return kmsg.NewPtrListGroupsRequest() }
 

@@ -35,6 +35,9 @@ type OffsetsTopic = StateTopic
 // MayBeAbsent reports whether FindCoordinator could create the topic.
 func (t *StateTopic) MayBeAbsent() bool { return t.Absent || t.Hidden }
 
+// IsKnownAbsent reports whether the topic is reported as absent, and nothing contradicts that.
+func (t *StateTopic) IsKnownAbsent() bool { return t.Absent && !t.Concealed }
+
 // PartitionOf returns the partition to which name hashes, or nil if the modulus is unknown.
 func (t *StateTopic) PartitionOf(name string) *int32 {
 	if t.Modulus == nil {
@@ -75,7 +78,7 @@ var ErrConcealed = errors.New("the brokers do not show this topic although they 
 // FindCoordinator is unsafe even if groups are listed: they can outlive a deleted topic briefly,
 // and the request would recreate it.
 func (cluster *Cluster) DetectConcealed(ctx context.Context, t *StateTopic, listing Listing) {
-	if !t.Absent || t.Concealed || len(listing.Groups)+len(listing.Problems) == 0 {
+	if !t.IsKnownAbsent() || len(listing.Groups)+len(listing.Problems) == 0 {
 		return
 	}
 	ctx, cancel := Step(ctx, 0.5)
