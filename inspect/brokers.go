@@ -61,7 +61,7 @@ func (in *Inspector) Brokers(ctx context.Context) (Answer[[]Broker], error) {
 	for _, b := range metadata.Brokers {
 		rows[b.NodeID] = &Broker{ID: b.NodeID, Up: true, Host: wire.NonEmpty(b.Host), Port: wire.Known(b.Port), Rack: b.Rack}
 	}
-	fencedCtx, cancel := rpc.Step(ctx, 0.5)
+	fencedCtx, cancel := rpc.Step(ctx, rpc.Half)
 	fenced, err := in.cluster.FencedBrokers(fencedCtx)
 	cancel()
 	if err != nil {

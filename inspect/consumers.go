@@ -15,13 +15,13 @@ import (
 // The problems name the groups for which that could not be determined.
 func (in *Inspector) keepConsumers(ctx context.Context, topic string, groups map[string]*Group) []Problem {
 	l := &lagReader{in: in, groups: groups}
-	stepCtx, cancel := rpc.Step(ctx, 0.6)
+	stepCtx, cancel := rpc.Step(ctx, rpc.Half)
 	l.readCommits(stepCtx)
 	cancel()
 	unread := l.errors // one per group
 	l.errors = nil
 	_, ids := l.topics()
-	stepCtx, cancel = rpc.Step(ctx, 0.5)
+	stepCtx, cancel = rpc.Step(ctx, rpc.Half)
 	found := in.cluster.Leaders(stepCtx, []string{topic}, ids)
 	cancel()
 	l.nameTopics(found)

@@ -238,12 +238,12 @@ func (in *Inspector) coordinatesGroups(ctx context.Context, nodes []int32, group
 	for i, node := range nodes {
 		brokers[i].NodeID = node
 	}
-	listing, cancel := rpc.Step(ctx, 0.3)
+	listing, cancel := rpc.Step(ctx, rpc.Third)
 	defer cancel()
 	if len(in.cluster.Groups(listing, brokers, groups).Groups) > 0 {
 		return true
 	}
-	describing, cancel := rpc.Step(ctx, 0.3)
+	describing, cancel := rpc.Step(ctx, rpc.Third)
 	defer cancel()
 	at, _ := in.cluster.CoordinatorsByDescribing(describing, brokers, groups)
 	return len(at) > 0
@@ -260,7 +260,7 @@ func (in *Inspector) addStateMinISR(ctx context.Context, topic *rpc.StateTopic, 
 		index[number] = len(partitions)
 		partitions = append(partitions, Partition{Topic: topic.Kind.Topic, Leader: wire.Known(p.Leader), Replicas: p.Replicas, ISR: p.ISR})
 	}
-	ctx, cancel := rpc.Step(ctx, 0.6)
+	ctx, cancel := rpc.Step(ctx, rpc.Half)
 	defer cancel()
 	in.addMinISR(ctx, partitions)
 	for i := range rows {

@@ -76,7 +76,7 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 		moving     map[rpc.PartitionID][]int32
 		movingErr  error
 	)
-	reading, cancel := rpc.Step(ctx, 0.9)
+	reading, cancel := rpc.Step(ctx, rpc.Most)
 	defer cancel()
 	parts.Go(func() {
 		if table, tableErr = readPartitions(reading, in, nil, electionRow, electionRowID); tableErr == nil {

@@ -40,7 +40,7 @@ func (in *Inspector) producerClocks(ctx context.Context, samples lagSamples) map
 	if len(positions) == 0 {
 		return nil
 	}
-	ctx, cancel := rpc.Step(ctx, 0.2)
+	ctx, cancel := rpc.Step(ctx, rpc.Third)
 	defer cancel()
 	leaders := in.cluster.Leaders(ctx, wire.SortedKeys(topics), nil).ByName
 	records, _ := in.oldest.Find(ctx, oldest.Search{Cluster: in.cluster, Topics: leaders, Ends: ends, Cacheable: func(string) bool { return false }}, positions)

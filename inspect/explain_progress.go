@@ -76,7 +76,7 @@ func (h *commitHistory) addPolled(at time.Time, c *explain.Commit) {
 
 // lagOf returns the group with its lag, or nil and the reason.
 func (in *Inspector) lagOf(ctx context.Context, group string) (*Group, string) {
-	ctx, cancel := rpc.Step(ctx, 0.4)
+	ctx, cancel := rpc.Step(ctx, rpc.Half)
 	defer cancel()
 	answer, _ := in.DescribeGroups(ctx, GroupDetails{Lag: true, Age: true}, group) // the error is also in Errors
 	why := ""
@@ -232,7 +232,7 @@ func (in *Inspector) firstArrivals(ctx context.Context, after map[rpc.PartitionI
 	if len(after) == 0 {
 		return nil
 	}
-	ctx, cancel := rpc.Step(ctx, 0.5)
+	ctx, cancel := rpc.Step(ctx, rpc.Half)
 	defer cancel()
 	topics := map[string]bool{}
 	for p := range after {

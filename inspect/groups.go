@@ -122,7 +122,7 @@ func (in *Inspector) DescribeGroups(ctx context.Context, details GroupDetails, g
 	answer.ClusterID = metadata.ClusterID
 	topic := rpc.OffsetsTopicFrom(metadata)
 
-	listCtx, cancel := rpc.Step(ctx, 0.5)
+	listCtx, cancel := rpc.Step(ctx, rpc.Half)
 	listing := in.cluster.Groups(listCtx, metadata.Brokers, groups)
 	cancel()
 	in.cluster.DetectConcealed(ctx, topic, listing)
@@ -140,7 +140,7 @@ func (in *Inspector) DescribeGroups(ctx context.Context, details GroupDetails, g
 		answer.missing(listing.Problems...)
 	}
 
-	describeCtx, cancel := rpc.Step(ctx, 0.5)
+	describeCtx, cancel := rpc.Step(ctx, rpc.Half)
 	described := in.describe(describeCtx, groups, metadata.Brokers, listing, topic)
 	cancel()
 	answer.missing(described.errors...)
@@ -150,7 +150,7 @@ func (in *Inspector) DescribeGroups(ctx context.Context, details GroupDetails, g
 	}
 
 	if details.Topic != "" {
-		readersCtx, cancel := rpc.Step(ctx, 0.5)
+		readersCtx, cancel := rpc.Step(ctx, rpc.Half)
 		answer.missing(in.keepConsumers(readersCtx, details.Topic, described.groups)...)
 		cancel()
 	}

@@ -190,13 +190,13 @@ type lagReader struct {
 // otherwise a group that is caught up could appear to be past the log end.
 func (in *Inspector) addLags(ctx context.Context, groups map[string]*Group, ages, named bool) (errors, warnings []Problem) {
 	l := &lagReader{in: in, groups: groups}
-	stepCtx, cancel := rpc.Step(ctx, 0.5)
+	stepCtx, cancel := rpc.Step(ctx, rpc.Half)
 	l.readCommits(stepCtx)
 	cancel()
 	committedAt := time.Now()
 
 	names, ids := l.topics()
-	stepCtx, cancel = rpc.Step(ctx, 0.4)
+	stepCtx, cancel = rpc.Step(ctx, rpc.Half)
 	found := in.cluster.Leaders(stepCtx, names, ids)
 	cancel()
 	if found.Err != nil {
@@ -219,7 +219,7 @@ func (in *Inspector) addLags(ctx context.Context, groups map[string]*Group, ages
 	slices.SortFunc(all, rpc.ComparePartitions)
 	readingEnds := ctx
 	if ages {
-		readingEnds, cancel = rpc.Step(ctx, 0.9)
+		readingEnds, cancel = rpc.Step(ctx, rpc.Most)
 		defer cancel()
 	}
 	ends, problems := in.cluster.LogEnds(readingEnds, found.ByName, all)

@@ -33,7 +33,7 @@ func (in *Inspector) unresponsive(ctx context.Context, nodes []int32, role strin
 	if !in.checkLiveness {
 		return nil, nil
 	}
-	ctx, cancel := rpc.Step(ctx, 0.5)
+	ctx, cancel := rpc.Step(ctx, rpc.Half)
 	defer cancel()
 	failed = in.cluster.Unresponsive(ctx, slices.Compact(slices.Sorted(slices.Values(nodes))))
 	for _, node := range wire.SortedKeys(failed) {
@@ -58,7 +58,7 @@ func (in *Inspector) staleMetadata(ctx context.Context, metadata *kmsg.MetadataR
 	problems, failed := in.unresponsive(ctx, nodes, role)
 	responsive := *metadata
 	responsive.Brokers = slices.DeleteFunc(slices.Clone(metadata.Brokers), func(b kmsg.MetadataResponseBroker) bool { return failed[b.NodeID] != nil })
-	ctx, cancel := rpc.Step(ctx, 0.9)
+	ctx, cancel := rpc.Step(ctx, rpc.Most)
 	defer cancel()
 	if p := in.cluster.MissingController(ctx, &responsive); p != nil {
 		problems = append(problems, *p)

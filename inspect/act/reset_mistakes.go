@@ -59,7 +59,7 @@ func (a *Actor) emptyShifts(ctx context.Context, plan *Reset) (warnings []inspec
 	if err != nil || len(plan.Partitions) > maxPartitions {
 		return nil
 	}
-	ctx, cancel := rpc.Step(ctx, 0.25)
+	ctx, cancel := rpc.Step(ctx, rpc.Third)
 	defer cancel()
 	cluster := rpc.New(a.client)
 	var budget atomic.Int64

@@ -91,7 +91,7 @@ func (t *Topic) hasGroups(ctx context.Context) (bool, error) {
 	if err != nil || !offsets.MayBeAbsent() {
 		return true, err
 	}
-	ctx, cancel := rpc.Step(ctx, 0.5)
+	ctx, cancel := rpc.Step(ctx, rpc.Half)
 	defer cancel()
 	listing := cluster.Groups(ctx, metadata.Brokers, nil)
 	if len(listing.Groups) == 0 && len(listing.Problems) > 0 {

@@ -33,7 +33,7 @@ func (r Retention) LostIn(record Record, at time.Time) *watch.Millis {
 // error, because few users have DESCRIBE_CONFIGS.
 func Retentions(ctx context.Context, cluster *rpc.Cluster, topics []string) map[string]Retention {
 	const policy, byAge, bySize = "cleanup.policy", "retention.ms", "retention.bytes"
-	stepCtx, cancel := rpc.Step(ctx, 0.3)
+	stepCtx, cancel := rpc.Step(ctx, rpc.Third)
 	defer cancel()
 	configs := cluster.TopicConfigs(stepCtx, topics, policy, byAge, bySize)
 	retentions := make(map[string]Retention, len(topics))

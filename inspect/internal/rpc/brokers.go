@@ -25,7 +25,7 @@ const (
 
 // Optional returns a context for requests whose failure the caller ignores.
 func Optional(ctx context.Context) (context.Context, context.CancelFunc) {
-	ctx, cancelStep := Step(ctx, 0.25)
+	ctx, cancelStep := Step(ctx, Third)
 	ctx, cancel := context.WithTimeout(ctx, optionalTimeout)
 	return ctx, func() { cancel(); cancelStep() }
 }

@@ -144,7 +144,7 @@ func (cluster *Cluster) findBatch(ctx context.Context, kind CoordinatorKind, bat
 		}
 		found[name] = kind.lookupFailed(name, err)
 	}
-	ctx, cancel := Step(ctx, 1)
+	ctx, cancel := Bounded(ctx)
 	defer cancel()
 	var shards []kgo.ResponseShard
 	var err error
@@ -214,7 +214,7 @@ func keysOf(req *kmsg.FindCoordinatorRequest) []string {
 // the brokers create the state topic if it does not exist. It does not wait for an existing
 // partition that has no leader.
 func (cluster *Cluster) AwaitCoordinators(ctx context.Context, topic *StateTopic, names []string) (*StateTopic, map[string]CoordinatorOrProblem) {
-	ctx, cancel := Step(ctx, 1)
+	ctx, cancel := Bounded(ctx)
 	defer cancel()
 	creating := topic.MayBeAbsent()
 	transient := map[string]CoordinatorOrProblem{}
@@ -258,7 +258,7 @@ func (cluster *Cluster) ConcealedCoordinators(ctx context.Context, brokers []kms
 			unlisted = append(unlisted, group)
 		}
 	}
-	ctx, cancel := Step(ctx, 0.5)
+	ctx, cancel := Step(ctx, Half)
 	defer cancel()
 	at, failed := cluster.CoordinatorsByDescribing(ctx, brokers, unlisted)
 	if len(found)+len(at) == 0 {
@@ -340,7 +340,7 @@ type GroupResult[T any] struct {
 // Groups whose coordinator has moved or is loading are retried until ctx is done, and then keep
 // that error. Brokers are queried concurrently, so a hung broker does not delay the others.
 func Coordinators[T any](ctx context.Context, cluster *Cluster, groups []string, at map[string]int32, send func(ctx context.Context, node int32, groups []string) (map[string]GroupResult[T], error)) map[string]GroupResult[T] {
-	ctx, cancel := Step(ctx, 1)
+	ctx, cancel := Bounded(ctx)
 	defer cancel()
 	all := make(map[string]GroupResult[T], len(groups))
 	transient := map[string]error{}

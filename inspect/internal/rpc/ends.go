@@ -82,7 +82,9 @@ func (cluster *Cluster) LogEnds(ctx context.Context, topics map[string]*TopicLea
 	for _, p := range wanted {
 		r.ends[p] = LogEnds{-1, -1, -1}
 	}
-	stepCtx, cancel := Step(ctx, 0.6)
+	// More than Half, because a slow leader is more common than one that has moved.
+	const firstReadShare = 0.6
+	stepCtx, cancel := Step(ctx, firstReadShare)
 	r.read(stepCtx, wanted)
 	cancel()
 	if len(r.reasons) > 0 && ctx.Err() == nil {
@@ -95,7 +97,7 @@ func (cluster *Cluster) LogEnds(ctx context.Context, topics map[string]*TopicLea
 				moved = append(moved, p)
 			}
 		}
-		stepCtx, cancel = Step(ctx, 1)
+		stepCtx, cancel = Bounded(ctx)
 		r.read(stepCtx, moved)
 		cancel()
 	}

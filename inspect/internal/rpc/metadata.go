@@ -61,7 +61,7 @@ func (cluster *Cluster) OffsetsTopicOf(ctx context.Context, node *int32) *Offset
 	if node == nil {
 		return nil
 	}
-	ctx, cancel := Step(ctx, 1.0/3)
+	ctx, cancel := Step(ctx, Third)
 	defer cancel()
 	resp, err := One[*kmsg.MetadataResponse](ctx, cluster, *node, MetadataRequest([]string{OffsetsTopicName}))
 	if err != nil {

@@ -97,7 +97,7 @@ func (cluster *Cluster) InferPlacement(ctx context.Context, t *StateTopic, names
 
 // checkPlacement infers the modulus of each broker. It returns false if none responds.
 func (cluster *Cluster) checkPlacement(ctx context.Context, t *StateTopic, probes []string) (placement, bool) {
-	ctx, cancel := Step(ctx, 1.0/3)
+	ctx, cancel := Step(ctx, Third)
 	defer cancel()
 	moduli, _ := fanOut(ctx, t.Brokers, stragglerWait, func(ctx context.Context, node int32) (int32, error) {
 		return cluster.modulusOf(ctx, node, t, probes)

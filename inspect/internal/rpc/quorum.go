@@ -38,7 +38,7 @@ type QuorumPartition struct {
 // that controller has died, the broker may block until its connection attempt fails. And a
 // partitioned controller briefly still considers itself active.
 func (cluster *Cluster) DescribeQuorum(ctx context.Context, brokers []kmsg.MetadataResponseBroker) (*QuorumPartition, error) {
-	ctx, cancel := Step(ctx, 1)
+	ctx, cancel := Bounded(ctx)
 	defer cancel()
 	type result struct {
 		quorum *QuorumPartition

@@ -18,11 +18,11 @@ var errUnexpectedType = errors.New("unexpected response type")
 // time. The client picks a broker for each call, so one hung broker cannot use up the deadline.
 // send must build a new request every time, because an abandoned call may still modify its own.
 func attempts[T any](ctx context.Context, send func(context.Context) (T, error)) (T, error) {
-	ctx, cancel := Step(ctx, 1)
+	ctx, cancel := Bounded(ctx)
 	defer cancel()
 	var value T
 	var err error
-	for _, share := range []float64{1.0 / 3, 0.5, 1} {
+	for _, share := range []float64{Third, Half, 1} {
 		stepCtx, cancel := Step(ctx, share)
 		value, err = exchange.Await(stepCtx, func() (T, error) { return send(stepCtx) })
 		cancel()
@@ -40,9 +40,9 @@ func attempts[T any](ctx context.Context, send func(context.Context) (T, error))
 // remaining time. If the deadline expires and a broker was unreachable, the error is an
 // [exchange.Late] with the cause.
 func Any[R kmsg.Response](ctx context.Context, cluster *Cluster, build func() kmsg.Request) (R, error) {
-	ctx, cancel := Step(ctx, 1)
+	ctx, cancel := Bounded(ctx)
 	defer cancel()
-	routedCtx, stop := Step(ctx, clientShare)
+	routedCtx, stop := Step(ctx, Most)
 	defer stop()
 	resp, err := attempts(routedCtx, func(ctx context.Context) (kmsg.Response, error) {
 		return cluster.sendRouted(ctx, build())
@@ -57,7 +57,7 @@ func Any[R kmsg.Response](ctx context.Context, cluster *Cluster, build func() km
 	}
 	var cause error
 	for _, broker := range brokers {
-		stepCtx, cancel := Step(ctx, 0.5)
+		stepCtx, cancel := Step(ctx, Half)
 		resp, brokerErr := exchange.Await(stepCtx, func() (kmsg.Response, error) { return broker.Request(stepCtx, build()) })
 		cancel()
 		if !isBrokerSpecific(brokerErr) {
@@ -108,9 +108,6 @@ func (cluster *Cluster) refreshAddresses(err error) {
 		cluster.client.ForceMetadataRefresh()
 	}
 }
-
-// clientShare is the fraction of the time that Any allows for the client's own routing.
-const clientShare = 0.9
 
 // withCause attaches the connection error, if any, to a deadline error. The client retries
 // internally and drops that cause when the deadline expires.

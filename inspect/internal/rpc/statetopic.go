@@ -81,7 +81,7 @@ func (cluster *Cluster) DetectConcealed(ctx context.Context, t *StateTopic, list
 	if !t.IsKnownAbsent() || len(listing.Groups)+len(listing.Problems) == 0 {
 		return
 	}
-	ctx, cancel := Step(ctx, 0.5)
+	ctx, cancel := Step(ctx, Half)
 	defer cancel()
 	if again, _, err := cluster.StateTopic(ctx, t.Kind); err == nil && !again.Absent {
 		*t = *again
@@ -103,9 +103,9 @@ func (cluster *Cluster) ListAndDetectConcealed(ctx context.Context, topic *State
 	if !topic.Absent || topic.Kind.Topic != OffsetsTopicName {
 		return Listing{}
 	}
-	ctx, cancel := Step(ctx, 0.5)
+	ctx, cancel := Step(ctx, Half)
 	defer cancel()
-	listing, stop := Step(ctx, 0.8)
+	listing, stop := Step(ctx, Most)
 	groups := cluster.Groups(listing, brokers, nil)
 	stop()
 	cluster.DetectConcealed(ctx, topic, groups)

@@ -26,7 +26,7 @@ func (cluster *Cluster) OpenTransactions(ctx context.Context, topics map[string]
 	}
 	var mu sync.Mutex
 	byProducer := map[int64][]*watch.Transaction{}
-	stepCtx, cancel := Step(ctx, 0.4)
+	stepCtx, cancel := Step(ctx, Half)
 	EachNode(slices.Collect(maps.Keys(byLeader)), func(leader int32) {
 		producers := cluster.producersAt(stepCtx, leader, byLeader[leader], stable)
 		mu.Lock()
@@ -40,7 +40,7 @@ func (cluster *Cluster) OpenTransactions(ctx context.Context, topics map[string]
 	if len(byProducer) == 0 {
 		return open
 	}
-	stepCtx, cancel = Step(ctx, 0.9)
+	stepCtx, cancel = Step(ctx, Most)
 	defer cancel()
 	metadata, err := cluster.Metadata(stepCtx, []string{})
 	if err != nil {

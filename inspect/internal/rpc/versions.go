@@ -36,7 +36,7 @@ func (cluster *Cluster) Supports(ctx context.Context, key int16) bool {
 // the request, and math.MaxInt16 if none responds. For forwarded requests, brokers advertise only
 // versions that the controller also supports.
 func (cluster *Cluster) CommonVersion(ctx context.Context, key int16) int16 {
-	ctx, cancel := Step(ctx, 1)
+	ctx, cancel := Bounded(ctx)
 	defer cancel()
 	brokers := cluster.client.DiscoveredBrokers()
 	results := make(chan int16, len(brokers))
