@@ -98,7 +98,7 @@ func (in *Inspector) addAges(ctx context.Context, groups map[string]*Group, topi
 	if len(failed) == 0 {
 		return warnings
 	}
-	first := slices.SortedFunc(maps.Keys(failed), rpc.ComparePartitions)[0]
+	first := slices.SortedFunc(maps.Keys(failed), rpc.PartitionID.Compare)[0]
 	return append(warnings, problem.From(failed[first], first.Topic, fmt.Sprintf("read the age of the oldest unprocessed record in %d partitions, such as %s-%d", len(failed), first.Topic, first.Partition),
 		fmt.Sprintf("READ on the topic %q", first.Topic)))
 }

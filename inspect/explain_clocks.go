@@ -112,7 +112,7 @@ func (c *clocks) warnings(group string) (all []Problem) {
 	}
 	var names []string
 	var skews []time.Duration
-	for _, p := range slices.SortedFunc(maps.Keys(c.producers), rpc.ComparePartitions) {
+	for _, p := range slices.SortedFunc(maps.Keys(c.producers), rpc.PartitionID.Compare) {
 		if skew := c.producers[p] - c.coordinator; skew.Abs() > clockTolerance {
 			names = append(names, fmt.Sprintf("%s-%d", p.Topic, p.Partition))
 			skews = append(skews, skew)

@@ -216,7 +216,7 @@ func (in *Inspector) addLags(ctx context.Context, groups map[string]*Group, ages
 	for p := range wanted {
 		all = append(all, p)
 	}
-	slices.SortFunc(all, rpc.ComparePartitions)
+	slices.SortFunc(all, rpc.PartitionID.Compare)
 	readingEnds := ctx
 	if ages {
 		readingEnds, cancel = rpc.Step(ctx, rpc.Most)

@@ -1,7 +1,6 @@
 package metrics
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/watch"
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 // Options configures an [Exporter]. The zero value is ready to use.
@@ -295,11 +295,4 @@ func outageKeyOf(sight *watch.SightChange) outageKey {
 	return outageKey{sight.Part, *sight.Node}
 }
 
-type partitionKey struct {
-	topic  string
-	number int32
-}
-
-func (a partitionKey) compare(b partitionKey) int {
-	return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.number, b.number))
-}
+type partitionKey = topicpart.ID

@@ -8,6 +8,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/deadletters"
 	"github.com/groupkit/groupkit/inspect/internal/progress"
 	"github.com/groupkit/groupkit/inspect/watch"
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 // group is the last known state of a group. A failed poll changes only failed.
@@ -158,7 +159,7 @@ func (g *group) update(found inspect.Group, at time.Time, hasCommits bool) bool 
 	var lostIn *time.Duration
 	seen := make(map[partitionKey]bool, len(found.Lag.Partitions))
 	for _, row := range found.Lag.Partitions {
-		key := partitionKey{row.Topic, row.Partition}
+		key := topicpart.Of(row.Topic, row.Partition)
 		switch {
 		case row.Committed != nil && row.End != nil && *row.Committed > *row.End:
 			g.uncommitted++ // past the log end, so auto.offset.reset applies too

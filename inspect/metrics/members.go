@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 // memberGauges sums up what groupkit members report about themselves. There are no series per member,
@@ -45,7 +46,7 @@ func (m *memberGauges) update(found inspect.Group, at time.Time, hasCommits bool
 			}
 			for _, of := range w.Partitions {
 				for _, number := range of.Partitions {
-					now.addWarmUp(warmUpKey{id, partitionKey{of.Topic, number}}, m.warming, at)
+					now.addWarmUp(warmUpKey{id, topicpart.Of(of.Topic, number)}, m.warming, at)
 				}
 			}
 		}

@@ -101,9 +101,9 @@ func (e *Exporter) rows() ([]groupRow, []partitionRow, omitted) {
 	var partitions []partitionRow
 	for _, g := range groups {
 		keys := slices.AppendSeq(slices.Collect(maps.Keys(g.partitions)), maps.Keys(g.stalls))
-		slices.SortFunc(keys, partitionKey.compare)
+		slices.SortFunc(keys, partitionKey.Compare)
 		for _, key := range slices.Compact(keys) {
-			if !canBeLabel(key.topic) {
+			if !canBeLabel(key.Topic) {
 				left.names++
 				continue
 			}
@@ -115,7 +115,7 @@ func (e *Exporter) rows() ([]groupRow, []partitionRow, omitted) {
 		slices.SortStableFunc(partitions, func(a, b partitionRow) int { return cmp.Compare(b.rank(), a.rank()) })
 		partitions = partitions[:limit]
 		slices.SortFunc(partitions, func(a, b partitionRow) int {
-			return cmp.Or(strings.Compare(a.group, b.group), a.compare(b.partitionKey))
+			return cmp.Or(strings.Compare(a.group, b.group), a.Compare(b.partitionKey))
 		})
 	}
 	return groups, partitions, left
@@ -257,7 +257,7 @@ func renderPartitions(t *text, partitions []partitionRow, now time.Time) {
 				continue
 			}
 			if v, known := value(p); known {
-				t.sample(v, "group", p.group, "topic", p.topic, "partition", strconv.Itoa(int(p.number)))
+				t.sample(v, "group", p.group, "topic", p.Topic, "partition", strconv.Itoa(int(p.Partition)))
 			}
 		}
 	}
@@ -275,7 +275,7 @@ func renderPartitions(t *text, partitions []partitionRow, now time.Time) {
 		if p.stall.since.IsZero() {
 			continue
 		}
-		labels := []string{"group", p.group, "topic", p.topic, "partition", strconv.Itoa(int(p.number))}
+		labels := []string{"group", p.group, "topic", p.Topic, "partition", strconv.Itoa(int(p.Partition))}
 		if p.stall.transaction != "" {
 			labels = append(labels, "transaction", p.stall.transaction)
 		}
@@ -287,14 +287,14 @@ func renderPartitions(t *text, partitions []partitionRow, now time.Time) {
 		first := partitions[i]
 		lag := int64(0)
 		unsubscribed := false
-		for ; i < len(partitions) && partitions[i].group == first.group && partitions[i].topic == first.topic; i++ {
+		for ; i < len(partitions) && partitions[i].group == first.group && partitions[i].Topic == first.Topic; i++ {
 			if p := partitions[i].partition; p != nil && p.unsubscribed {
 				lag += p.lag
 				unsubscribed = true
 			}
 		}
 		if unsubscribed {
-			t.sample(float64(lag), "group", first.group, "topic", first.topic)
+			t.sample(float64(lag), "group", first.group, "topic", first.Topic)
 		}
 	}
 }

@@ -4,15 +4,17 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 func TestStalledPartitionsKeepTheirSeriesLongest(t *testing.T) {
 	e := New(nil, Options{MaxSeries: perGroup + 2*perPartition})
 	g := e.group("orders")
 	for n, lag := range []int64{5, 1, 9, 7} {
-		g.partitions[partitionKey{"orders", int32(n)}] = &partition{lag: lag}
+		g.partitions[topicpart.Of("orders", int32(n))] = &partition{lag: lag}
 	}
-	g.stalled[partitionKey{"orders", 1}] = stall{since: time.Now().Add(-time.Minute)}
+	g.stalled[topicpart.Of("orders", 1)] = stall{since: time.Now().Add(-time.Minute)}
 	text := string(e.Text())
 	for partition, want := range map[string]bool{"0": false, "1": true, "2": true, "3": false} {
 		if got := strings.Contains(text, `groupkit_partition_lag{group="orders",topic="orders",partition="`+partition+`"}`); got != want {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/inspect/watch"
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 // stall is a partition that makes no progress.
@@ -16,7 +17,7 @@ type stall struct {
 
 // applyStall records that a stall began, changed its cause or ended.
 func (g *group) applyStall(change *watch.LagChange, at time.Time) {
-	key := partitionKey{change.Topic, change.Partition}
+	key := topicpart.Of(change.Topic, change.Partition)
 	if !change.Stalled {
 		delete(g.stalled, key)
 		return

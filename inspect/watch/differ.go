@@ -3,6 +3,8 @@ package watch
 import (
 	"cmp"
 	"time"
+
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 // Differ turns poll results into events. Create one with [NewDiffer]; the zero value is not usable.
@@ -18,13 +20,13 @@ type Differ struct {
 	partitionPolls int
 	// lost holds the last leaders of partitions that are leaderless despite
 	// electable replicas.
-	lost map[partitionKey]lostLeader
+	lost map[topicpart.ID]lostLeader
 
 	controller   *Controller
 	controllerAt time.Time
 
 	groups  groups
-	lags    map[string]map[partitionKey]*backlog // by group
+	lags    map[string]map[topicpart.ID]*backlog // by group
 	outages map[outageKey]*outage
 }
 
@@ -59,9 +61,9 @@ func NewDiffer(config Config) *Differ {
 	config.Patience = cmp.Or(config.Patience, defaultPatience)
 	return &Differ{
 		config: config, named: setOf(config.Topics),
-		lost:    map[partitionKey]lostLeader{},
+		lost:    map[topicpart.ID]lostLeader{},
 		groups:  groups{known: map[string]*groupState{}, held: map[string]*heldGroup{}},
-		lags:    map[string]map[partitionKey]*backlog{},
+		lags:    map[string]map[topicpart.ID]*backlog{},
 		outages: map[outageKey]*outage{},
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 // generationFromPolls detects a rebalance between two polls of a stable group,
@@ -126,15 +128,15 @@ func moved(before, now Group) (assigned *int, revoked int) {
 	return &count, revoked
 }
 
-func owners(g Group) (map[partitionKey]string, bool) {
-	all := map[partitionKey]string{}
+func owners(g Group) (map[topicpart.ID]string, bool) {
+	all := map[topicpart.ID]string{}
 	for _, m := range g.Members {
 		if m.Assigned == nil {
 			return nil, false
 		}
 		for _, topic := range m.Assigned {
 			for _, p := range topic.Partitions {
-				all[partitionKey{topic.Topic, p}] = m.ID
+				all[topicpart.Of(topic.Topic, p)] = m.ID
 			}
 		}
 	}

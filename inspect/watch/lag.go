@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/inspect/internal/progress"
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 // backlog tracks how long a partition's records have waited without a new commit. A partition in
@@ -37,12 +38,12 @@ func (d *Differ) Offsets(poll OffsetsLook) []Event {
 	owned, _ := owners(state.reported)
 	lags := d.lags[poll.Group]
 	if lags == nil {
-		lags = map[partitionKey]*backlog{}
+		lags = map[topicpart.ID]*backlog{}
 		d.lags[poll.Group] = lags
 	}
 	var events []Event
 	for _, o := range poll.Offsets {
-		key := partitionKey{o.Topic, o.Partition}
+		key := topicpart.Of(o.Topic, o.Partition)
 		if lags[key] == nil {
 			if !o.isWaiting() {
 				continue
@@ -105,7 +106,7 @@ func sameTransaction(a, b *Transaction) bool {
 
 // expire forgets the partitions that polls no longer show, as after their topic or offset was
 // deleted, and ends their stalls.
-func expire(lags map[partitionKey]*backlog, now time.Time) []Event {
+func expire(lags map[topicpart.ID]*backlog, now time.Time) []Event {
 	var events []Event
 	for key, b := range lags {
 		if now.Sub(b.at) <= progress.Abandoned {

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 // topicState is the known state of one topic.
@@ -226,7 +228,7 @@ func (d *Differ) deleted(failedTopics []string, after, at time.Time) []Event {
 
 func (d *Differ) forgetTopic(topic string) {
 	for _, p := range d.topics[topic].partitions {
-		delete(d.lost, partitionKey{topic, p.number})
+		delete(d.lost, topicpart.Of(topic, p.number))
 	}
 	delete(d.topics, topic)
 }
@@ -293,7 +295,7 @@ func (d *Differ) partitionEvents(before, now Partition, wereLive []int32, after,
 // lastLeader tracks and returns the previous leader of a partition that is
 // leaderless despite electable replicas.
 func (d *Differ) lastLeader(e election) *lostLeader {
-	key := partitionKey{e.after.Topic, e.after.Partition}
+	key := topicpart.Of(e.after.Topic, e.after.Partition)
 	if e.before.Leader != nil {
 		if e.after.Leader == nil && len(e.electable()) > 0 {
 			d.lost[key] = lostLeader{*e.before.Leader, e.before.LeaderEpoch}

@@ -39,11 +39,6 @@ type Partition struct {
 	Offline []int32 `json:"offline,omitempty"`
 }
 
-type partitionKey struct {
-	topic     string
-	partition int32
-}
-
 // Degraded reports whether some replicas are out of sync. Only such a partition can have eligible
 // leader replicas; see [Differ.Eligible].
 func (p Partition) Degraded() bool { return len(p.ISR) < len(p.Replicas) }

@@ -117,7 +117,7 @@ func (f *Finder) Find(ctx context.Context, s Search, positions []Position) (map[
 	var bytes atomic.Int64
 	bytes.Store(rpc.RecordBytes)
 	byLeader := map[int32][]rpc.PartitionID{}
-	for _, p := range slices.SortedFunc(maps.Keys(waiting), rpc.ComparePartitions) {
+	for _, p := range slices.SortedFunc(maps.Keys(waiting), rpc.PartitionID.Compare) {
 		if err != nil {
 			failed[p] = err
 			continue

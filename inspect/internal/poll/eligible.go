@@ -105,9 +105,9 @@ func (e *elrReader) poll(ctx context.Context, node int32, partitions []watch.Par
 
 // fetch reads up to elrPages pages, each starting at the first wanted partition not yet reached.
 func (e *elrReader) fetch(ctx context.Context, node int32, wanted map[rpc.PartitionID]watch.Partition) []watch.Partition {
-	names := slices.SortedFunc(maps.Keys(wanted), rpc.ComparePartitions)
+	names := slices.SortedFunc(maps.Keys(wanted), rpc.PartitionID.Compare)
 	// Resume where the previous poll stopped, so that failing partitions cannot starve the rest.
-	start, _ := slices.BinarySearchFunc(names, e.next, rpc.ComparePartitions)
+	start, _ := slices.BinarySearchFunc(names, e.next, rpc.PartitionID.Compare)
 	names = slices.Concat(names[start:], names[:start])
 	found := []watch.Partition{}
 	for range elrPages {
@@ -117,12 +117,12 @@ func (e *elrReader) fetch(ctx context.Context, node int32, wanted map[rpc.Partit
 		first := names[0]
 		var topics []string
 		for _, name := range names {
-			if rpc.ComparePartitions(name, first) >= 0 && !slices.Contains(topics, name.Topic) {
+			if name.Compare(first) >= 0 && !slices.Contains(topics, name.Topic) {
 				topics = append(topics, name.Topic)
 			}
 		}
 		slices.Sort(topics)
-		req := rpc.PartitionsRequest(topics, &rpc.Cursor{Topic: first.Topic, Partition: first.Partition}).(*kmsg.DescribeTopicPartitionsRequest)
+		req := rpc.PartitionsRequest(topics, &first).(*kmsg.DescribeTopicPartitionsRequest)
 		req.ResponsePartitionLimit = elrBatchSize
 		resp, began, err := sendLimited[*kmsg.DescribeTopicPartitionsResponse](ctx, e.watcher, node, true, metadataTimeout, req)
 		if err != nil {

@@ -8,6 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 // Cluster sends requests to a cluster.
@@ -83,7 +85,7 @@ func (cluster *Cluster) Reassignments(ctx context.Context) (map[PartitionID][]in
 	adding := map[PartitionID][]int32{}
 	for _, topic := range resp.Topics {
 		for _, p := range topic.Partitions {
-			adding[PartitionID{topic.Topic, p.Partition}] = p.AddingReplicas
+			adding[topicpart.Of(topic.Topic, p.Partition)] = p.AddingReplicas
 		}
 	}
 	return adding, nil

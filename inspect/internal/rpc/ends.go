@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -13,26 +12,24 @@ import (
 
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/problem"
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 // PartitionID names a partition.
-type PartitionID struct {
-	Topic     string
-	Partition int32
-}
+type PartitionID = topicpart.ID
 
 // PartitionSet is a sorted list of distinct partitions. It takes less than half the memory of a map.
 type PartitionSet []PartitionID
 
 // NewPartitionSet sorts and deduplicates partitions in place.
 func NewPartitionSet(partitions []PartitionID) PartitionSet {
-	slices.SortFunc(partitions, ComparePartitions)
+	slices.SortFunc(partitions, PartitionID.Compare)
 	return slices.Compact(partitions)
 }
 
 // Index returns the position of p, and whether s has it.
 func (s PartitionSet) Index(p PartitionID) (int, bool) {
-	return slices.BinarySearchFunc(s, p, ComparePartitions)
+	return slices.BinarySearchFunc(s, p, PartitionID.Compare)
 }
 
 // Has reports whether s has p.
@@ -88,7 +85,7 @@ func (cluster *Cluster) LogEnds(ctx context.Context, topics map[string]*TopicLea
 	r.read(stepCtx, wanted)
 	cancel()
 	if len(r.reasons) > 0 && ctx.Err() == nil {
-		before, failed := r.topics, slices.SortedFunc(maps.Keys(r.reasons), ComparePartitions)
+		before, failed := r.topics, slices.SortedFunc(maps.Keys(r.reasons), PartitionID.Compare)
 		r.topics = cluster.Leaders(ctx, topicsAmong(failed), nil).ByName
 		var moved []PartitionID
 		for _, p := range failed {
@@ -153,14 +150,6 @@ func (r *endsReader) read(ctx context.Context, partitions []PartitionID) {
 	wg.Wait()
 }
 
-// ComparePartitions orders partitions by topic and number.
-func ComparePartitions(a, b PartitionID) int {
-	if c := strings.Compare(a.Topic, b.Topic); c != 0 {
-		return c
-	}
-	return int(a.Partition) - int(b.Partition)
-}
-
 func (r *endsReader) readFromLeader(ctx context.Context, leader int32, kind endKind, partitions []PartitionID) {
 	resp, err := One[*kmsg.ListOffsetsResponse](ctx, r.cluster, leader, EndsRequest(kind, partitions))
 	r.mu.Lock()
@@ -179,7 +168,7 @@ func (r *endsReader) readFromLeader(ctx context.Context, leader int32, kind endK
 		t := &resp.Topics[i]
 		for j := range t.Partitions {
 			p := &t.Partitions[j]
-			id := PartitionID{t.Topic, p.Partition}
+			id := topicpart.Of(t.Topic, p.Partition)
 			if !missing[id] {
 				continue
 			}
@@ -223,7 +212,7 @@ func EndsRequest(kind endKind, partitions []PartitionID) *kmsg.ListOffsetsReques
 // after the given time in milliseconds. The offset is negative if there is no such record.
 // Partitions with errors are omitted. It requires DESCRIBE on the topics.
 func (cluster *Cluster) OffsetsAfter(ctx context.Context, leader int32, times map[PartitionID]int64) (map[PartitionID]kmsg.ListOffsetsResponseTopicPartition, error) {
-	partitions := slices.SortedFunc(maps.Keys(times), ComparePartitions)
+	partitions := slices.SortedFunc(maps.Keys(times), PartitionID.Compare)
 	resp, err := One[*kmsg.ListOffsetsResponse](ctx, cluster, leader, offsetsRequest(partitions, func(p PartitionID) int64 { return times[p] }))
 	if err != nil {
 		return nil, err
@@ -232,7 +221,7 @@ func (cluster *Cluster) OffsetsAfter(ctx context.Context, leader int32, times ma
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			if p.ErrorCode == 0 {
-				found[PartitionID{t.Topic, p.Partition}] = p
+				found[topicpart.Of(t.Topic, p.Partition)] = p
 			}
 		}
 	}
@@ -269,7 +258,7 @@ func (r *endsReader) problems() []problem.Problem {
 		count   int
 	}
 	groups := map[string]*group{}
-	for _, p := range slices.SortedFunc(maps.Keys(r.reasons), ComparePartitions) {
+	for _, p := range slices.SortedFunc(maps.Keys(r.reasons), PartitionID.Compare) {
 		why := r.reasons[p]
 		key := why.err.Error()
 		switch {

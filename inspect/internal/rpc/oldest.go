@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 const (
@@ -164,7 +166,7 @@ func (cluster *Cluster) fetchWith(ctx context.Context, leader int32, req *kmsg.F
 	for _, t := range resp.Topics {
 		for i := range t.Partitions {
 			one := &t.Partitions[i]
-			responses[PartitionID{t.Topic, one.Partition}] = one
+			responses[topicpart.Of(t.Topic, one.Partition)] = one
 		}
 	}
 	return responses, time.Duration(resp.ThrottleMillis) * time.Millisecond, nil

@@ -22,24 +22,11 @@ var (
 	errNoLastPage  = fmt.Errorf("the broker's pagination does not end: read %d pages", maxPages)
 )
 
-// Cursor is the partition at which a page begins.
-type Cursor struct {
-	Topic     string
-	Partition int32
-}
-
-func (p Cursor) after(q Cursor) bool {
-	if p.Topic != q.Topic {
-		return p.Topic > q.Topic
-	}
-	return p.Partition > q.Partition
-}
-
 // Partitions reads topics with DescribeTopicPartitions. It passes each page's topics to each before
 // it requests the next page.
 func (cluster *Cluster) Partitions(ctx context.Context, topics []string, each func(*kmsg.DescribeTopicPartitionsResponseTopic)) error {
 	sorted := slices.Sorted(slices.Values(topics))
-	var from *Cursor
+	var from *PartitionID
 	for range maxPages {
 		if from != nil {
 			// Drop the completed topics, but keep the cursor's topic, which must be in the list.
@@ -58,9 +45,9 @@ func (cluster *Cluster) Partitions(ctx context.Context, topics []string, each fu
 		if resp.NextCursor == nil {
 			return nil
 		}
-		next := &Cursor{resp.NextCursor.Topic, resp.NextCursor.Partition}
+		next := &PartitionID{Topic: resp.NextCursor.Topic, Partition: resp.NextCursor.Partition}
 		_, listed := slices.BinarySearch(sorted, next.Topic)
-		advances := from == nil || next.after(*from)
+		advances := from == nil || next.Compare(*from) > 0
 		isRequested := len(topics) == 0 || listed
 		if !advances || !isRequested || len(resp.Topics) == 0 {
 			return fmt.Errorf("%w: the page after %v begins at %v", errCursorStuck, from, *next)
@@ -72,7 +59,7 @@ func (cluster *Cluster) Partitions(ctx context.Context, topics []string, each fu
 
 // PartitionsRequest builds a DescribeTopicPartitions request that starts at from. No topics means
 // all.
-func PartitionsRequest(topics []string, from *Cursor) kmsg.Request {
+func PartitionsRequest(topics []string, from *PartitionID) kmsg.Request {
 	req := kmsg.NewPtrDescribeTopicPartitionsRequest()
 	req.ResponsePartitionLimit = partitionPage
 	req.Topics = make([]kmsg.DescribeTopicPartitionsRequestTopic, len(topics))

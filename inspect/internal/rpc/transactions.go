@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect/watch"
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 // OpenTransactions identifies the transaction that begins at the given last stable offset of each
@@ -18,7 +19,7 @@ import (
 func (cluster *Cluster) OpenTransactions(ctx context.Context, topics map[string]*TopicLeaders, stable map[PartitionID]int64) map[PartitionID]*watch.Transaction {
 	open := make(map[PartitionID]*watch.Transaction, len(stable))
 	byLeader := map[int32][]PartitionID{}
-	for _, p := range slices.SortedFunc(maps.Keys(stable), ComparePartitions) {
+	for _, p := range slices.SortedFunc(maps.Keys(stable), PartitionID.Compare) {
 		open[p] = &watch.Transaction{Offset: stable[p]}
 		if leader := LeaderIn(topics, p); leader >= 0 {
 			byLeader[leader] = append(byLeader[leader], p)
@@ -90,7 +91,7 @@ func (cluster *Cluster) producersAt(ctx context.Context, leader int32, partition
 	producers := map[PartitionID]int64{}
 	for _, topic := range resp.Topics {
 		for _, partition := range topic.Partitions {
-			p := PartitionID{topic.Topic, partition.Partition}
+			p := topicpart.Of(topic.Topic, partition.Partition)
 			offset, wanted := stable[p]
 			for _, producer := range partition.ActiveProducers {
 				if wanted && producer.CurrentTxnStartOffset == offset {

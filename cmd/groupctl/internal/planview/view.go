@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 // A Picture is a group before and after, with the same members in every panel.
@@ -55,17 +56,12 @@ func (p *Picture) After(title, note string, g assign.Group, plan assign.Assignme
 	p.add(title, note, g, plan, [][]assign.Move{moves}, func(m assign.Move) string { return m.To })
 }
 
-type partition struct {
-	topic  string
-	number int32
-}
-
 func (p *Picture) add(title, note string, g assign.Group, a assign.Assignment, moves [][]assign.Move, end func(assign.Move) string) {
-	moved := make(map[partition]bool)
+	moved := make(map[topicpart.ID]bool)
 	for _, list := range moves {
 		for _, m := range list {
 			if end(m) != "" && m.From != "" {
-				moved[partition{m.Topic, m.Partition}] = true
+				moved[topicpart.Of(m.Topic, m.Partition)] = true
 			}
 		}
 	}
@@ -81,7 +77,7 @@ func (p *Picture) add(title, note string, g assign.Group, a assign.Assignment, m
 		for _, tp := range a[m.ID] {
 			topic, _ := slices.BinarySearch(p.Topics, tp.Topic)
 			for _, n := range tp.Partitions {
-				b := Block{topic, n, 0, moved[partition{tp.Topic, n}]}
+				b := Block{topic, n, 0, moved[topicpart.Of(tp.Topic, n)]}
 				if list := weights[tp.Topic]; int(n) < len(list) {
 					b.Weight = list[n]
 				}
