@@ -14,6 +14,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/offsetslog"
 	"github.com/groupkit/groupkit/inspect/problem"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // Coordinator is the coordinator of a group, a transactional ID or a share partition. The
@@ -164,7 +165,7 @@ func (in *Inspector) coordinators(ctx context.Context, kind rpc.CoordinatorKind,
 	resized := in.cluster.InferPlacement(ctx, topic, names...)
 	disputed := in.cluster.Disagreements(ctx, topic, names)
 	rows := coordinatorRows(names, topic, named, disputed)
-	if anyDisagrees(rows) && rpc.Sleep(ctx, rpc.PropagationDelay) {
+	if anyDisagrees(rows) && xtime.Sleep(ctx, rpc.PropagationDelay) {
 		if again, _, err := in.cluster.StateTopic(ctx, kind); err == nil && !again.MayBeAbsent() {
 			named = in.cluster.FindCoordinatorsOf(ctx, kind, names)
 			again.KeepModulus(topic)

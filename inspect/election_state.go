@@ -13,6 +13,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/inspect/problem"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 const (
@@ -350,7 +351,7 @@ func (in *Inspector) awaitFetches(ctx context.Context, servers []kmsg.MetadataRe
 	alive := map[int32]bool{}
 	ctx, cancel := context.WithTimeout(ctx, 2*fetchSilence)
 	defer cancel()
-	for len(first) > 0 && rpc.Sleep(ctx, fetchPause) {
+	for len(first) > 0 && xtime.Sleep(ctx, fetchPause) {
 		quorum, err := in.cluster.DescribeQuorum(ctx, servers)
 		if err != nil {
 			continue // retry until the timeout

@@ -9,6 +9,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/explain"
 	"github.com/groupkit/groupkit/inspect/internal/poll"
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 const (
@@ -48,7 +49,7 @@ func (in *Inspector) record(ctx context.Context, recorder *poll.Recorder, how Ex
 		}
 		ctx, cancel := context.WithTimeout(ctx, duration+sampleTimeout)
 		defer cancel()
-		for end, pause := time.Now().Add(duration), firstSampleAfter; time.Until(end) > pause && rpc.Sleep(ctx, pause); pause = interval {
+		for end, pause := time.Now().Add(duration), firstSampleAfter; time.Until(end) > pause && xtime.Sleep(ctx, pause); pause = interval {
 			// A failure costs only a sample. The read after polling reports it.
 			if answer, _ := in.DescribeGroups(ctx, GroupDetails{Lag: true}, recorder.Group); len(answer.Data) > 0 {
 				samples.add(&answer.Data[0])

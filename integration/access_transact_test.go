@@ -14,6 +14,7 @@ import (
 
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/transact"
 )
@@ -59,7 +60,7 @@ func transactNamesItsACLs(t *testing.T, c *cluster.Cluster) {
 	defer cancel()
 	running.Go(func() {
 		for run(ctx) != nil && ctx.Err() == nil {
-			harness.Sleep(ctx, time.Second)
+			xtime.Sleep(ctx, time.Second)
 		}
 	})
 	harness.Eventually(t, "a transaction is committed", func() (bool, string) {

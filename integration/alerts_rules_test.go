@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/integration/internal/harness"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // compression is how much faster time passes for the alerting rules than for the broker.
@@ -59,7 +60,7 @@ func startRecording(t *testing.T, ctl groupctl, args ...string) *recording {
 	r := &recording{began: time.Now()}
 	running.Go(func() {
 		for second := 0; t.Context().Err() == nil; second = int(time.Since(r.began)/time.Second) + 1 {
-			harness.Sleep(t.Context(), time.Until(r.began.Add(time.Duration(second)*time.Second)))
+			xtime.Sleep(t.Context(), time.Until(r.began.Add(time.Duration(second)*time.Second)))
 			values, err := scrape(url)
 			if err != nil {
 				if t.Context().Err() == nil {
@@ -114,7 +115,7 @@ func (r *recording) await(t *testing.T, series, want string, ok func(float64) bo
 
 // awaitRuleTime waits until the given time has passed for the rules.
 func (r *recording) awaitRuleTime(t *testing.T, d time.Duration) {
-	harness.Sleep(t.Context(), d/compression)
+	xtime.Sleep(t.Context(), d/compression)
 }
 
 // now returns the rules' time at the latest scrape.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -79,7 +80,7 @@ func (s *scene) write(producer *kgo.Client, age time.Duration, values ...string)
 func (s *scene) traffic() {
 	producer := s.client()
 	s.background(func(ctx context.Context) {
-		for ; ctx.Err() == nil; harness.Sleep(ctx, 500*time.Millisecond) {
+		for ; ctx.Err() == nil; xtime.Sleep(ctx, 500*time.Millisecond) {
 			s.write(producer, 0, "x")
 		}
 	})
@@ -139,7 +140,7 @@ func (s *scene) overloadOneMember() {
 		}
 	}
 	handle := func(ctx context.Context, _ *kgo.Record) error {
-		harness.Sleep(ctx, 60*time.Millisecond)
+		xtime.Sleep(ctx, 60*time.Millisecond)
 		return nil
 	}
 	busy := startHandler(s.t, s.c, s.group, topic, "busy", configure, handle)

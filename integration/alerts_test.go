@@ -15,6 +15,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/explain"
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // alertCase is one group of the matrix.
@@ -43,9 +44,9 @@ var alertCases = []alertCase{
 		stop := s.background(func(ctx context.Context) {
 			for ctx.Err() == nil {
 				leave := s.consume(kgo.DisableAutoCommit())
-				harness.Sleep(ctx, 2*time.Second)
+				xtime.Sleep(ctx, 2*time.Second)
 				leave()
-				harness.Sleep(ctx, 3*time.Second)
+				xtime.Sleep(ctx, 3*time.Second)
 			}
 		})
 		return func(v explain.Verdict) {
@@ -129,7 +130,7 @@ var alertCases = []alertCase{
 			for written, batch := 0, 1; ctx.Err() == nil; written, batch = written+batch, batch+1 {
 				s.write(client, 0, make([]string, batch)...)
 				s.must(kadm.NewClient(client).CommitAllOffsets(ctx, s.group, s.offset(int64(written))))
-				harness.Sleep(ctx, 1500*time.Millisecond)
+				xtime.Sleep(ctx, 1500*time.Millisecond)
 			}
 		})
 		return nil
@@ -143,9 +144,9 @@ var alertCases = []alertCase{
 		s.onceRecorded(func(ctx context.Context) {
 			for i := range leave {
 				leave[i]()
-				harness.Sleep(ctx, 1500*time.Millisecond)
+				xtime.Sleep(ctx, 1500*time.Millisecond)
 				s.consume(kgo.ClientID(fmt.Sprint("pod-", i)))
-				harness.Sleep(ctx, 1500*time.Millisecond)
+				xtime.Sleep(ctx, 1500*time.Millisecond)
 			}
 		})
 		return nil
@@ -158,7 +159,7 @@ var alertCases = []alertCase{
 		s.onceRecorded(func(ctx context.Context) {
 			for range 4 {
 				s.run("group", "reset", s.group, "--by", "-1", "--live", "--execute")
-				harness.Sleep(ctx, time.Second)
+				xtime.Sleep(ctx, time.Second)
 			}
 		})
 		return nil

@@ -17,6 +17,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/deadletters"
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // TestDeadLettersOfOtherPrograms has Spring Kafka, Kafka Streams and Kafka Connect dead-letter records,
@@ -67,7 +68,7 @@ func TestDeadLettersOfOtherPrograms(t *testing.T) {
 	// await returns n records of a topic, sorted by original offset.
 	await := func(topic string, filter deadletters.Filter, n int) (letters []deadletters.Record) {
 		harness.Eventually(t, fmt.Sprintf("%s has %d matching records", topic, n), func() (bool, string) {
-			harness.Sleep(t.Context(), 300*time.Millisecond)
+			xtime.Sleep(t.Context(), 300*time.Millisecond)
 			found, err := deadletters.In(client, prefix+topic).Find(t.Context(), filter, 100)
 			if found.Data != nil {
 				letters = found.Data.Letters

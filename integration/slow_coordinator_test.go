@@ -12,6 +12,7 @@ import (
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/internal/testutil/greynet"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -26,7 +27,7 @@ func TestAGroupComesThroughASlowCoordinator(t *testing.T) {
 	topic, group := harness.NewTopic(t, c, partitions), harness.GroupAt(t, c, coordinator)
 	leaders, handled := &team{ledger: harness.NewLedger(t)}, newRecordLog()
 	handled.before = func(ctx context.Context, _ *kgo.Record) error {
-		harness.Sleep(ctx, 100*time.Millisecond)
+		xtime.Sleep(ctx, 100*time.Millisecond)
 		return nil
 	}
 	written := startPacedWriter(t, c, topic, 50*time.Millisecond)

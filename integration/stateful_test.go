@@ -23,6 +23,7 @@ import (
 
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 const (
@@ -225,7 +226,7 @@ func produceKeys(t *testing.T, c *cluster.Cluster, topic string) (stop func() ma
 	counts := make(map[string]int64)
 	var producing sync.WaitGroup
 	producing.Go(func() {
-		for n := 0; ctx.Err() == nil; harness.Sleep(ctx, 100*time.Millisecond) {
+		for n := 0; ctx.Err() == nil; xtime.Sleep(ctx, 100*time.Millisecond) {
 			records := make([]*kgo.Record, 50)
 			for i := range records {
 				key := fmt.Sprint("key-", n%499)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/transact"
 )
@@ -78,7 +79,7 @@ func outputIsExactlyOnce(t *testing.T, c *cluster.Cluster) {
 	var running sync.WaitGroup
 	defer func() { stopProducing(); stopReading(); running.Wait() }()
 	running.Go(func() {
-		for ; producing.Err() == nil; harness.Sleep(producing, 200*time.Millisecond) {
+		for ; producing.Err() == nil; xtime.Sleep(producing, 200*time.Millisecond) {
 			mu.Lock()
 			for p := range int32(partitions) {
 				producer.Produce(t.Context(), &kgo.Record{Topic: from, Partition: p, Key: fmt.Append(nil, p), Value: fmt.Append(nil, sent)}, nil)
@@ -144,7 +145,7 @@ func outputIsExactlyOnce(t *testing.T, c *cluster.Cluster) {
 	}
 	for _, id := range victims {
 		restart := kill(t, c, id)
-		harness.Sleep(t.Context(), time.Second)
+		xtime.Sleep(t.Context(), time.Second)
 		catchUp(fmt.Sprintf("the loss of broker %d", id))
 		restart()
 	}
@@ -152,7 +153,7 @@ func outputIsExactlyOnce(t *testing.T, c *cluster.Cluster) {
 		if err := c.Pause(t.Context(), victims[0]); err != nil {
 			t.Fatal(err)
 		}
-		harness.Sleep(t.Context(), 15*time.Second)
+		xtime.Sleep(t.Context(), 15*time.Second)
 		if err := c.Unpause(t.Context(), victims[0]); err != nil {
 			t.Fatal(err)
 		}
@@ -168,5 +169,5 @@ func outputIsExactlyOnce(t *testing.T, c *cluster.Cluster) {
 		got := harness.CommittedSum(t, c, group)
 		return got == want, fmt.Sprint(got, " of ", want)
 	})
-	harness.Sleep(t.Context(), time.Second) // for late duplicates
+	xtime.Sleep(t.Context(), time.Second) // for late duplicates
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // observedEvery is the poll interval of the independent observer.
@@ -88,7 +89,7 @@ func observeMetadata(t *testing.T, c *cluster.Cluster, topics ...string) *observ
 	var polling sync.WaitGroup
 	for _, id := range c.NodeIDs() {
 		polling.Go(func() {
-			for ; ctx.Err() == nil; harness.Sleep(ctx, observedEvery) {
+			for ; ctx.Err() == nil; xtime.Sleep(ctx, observedEvery) {
 				requested, cancel := context.WithTimeout(ctx, time.Second)
 				req := kmsg.NewPtrMetadataRequest()
 				for _, topic := range topics {
@@ -136,7 +137,7 @@ func observeGeneration(t *testing.T, c *cluster.Cluster, client *kgo.Client) *ob
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		for ; ctx.Err() == nil; harness.Sleep(ctx, observedEvery/5) {
+		for ; ctx.Err() == nil; xtime.Sleep(ctx, observedEvery/5) {
 			_, generation := client.GroupMetadata()
 			var facts []string
 			for g := range generation + 1 {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/inspect"
-	"github.com/groupkit/groupkit/inspect/internal/rpc"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // AwaitEmpty waits until a group has no members, polling once a second. The optional callback
@@ -38,7 +38,7 @@ func (a *Actor) AwaitEmpty(ctx context.Context, group string, waiting func([]ins
 		case err == nil:
 			err = answer.Err()
 		}
-		if !rpc.Sleep(ctx, time.Second) {
+		if !xtime.Sleep(ctx, time.Second) {
 			if len(left) > 0 {
 				return a.notEmpty(last, "wait any longer", left)
 			}

@@ -13,11 +13,11 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/internal/exchange"
-	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/sideclient"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // CodeCannotPause means that [Actor.ResetLive] cannot pause the group, and so cannot reset its
@@ -103,7 +103,7 @@ func (a *Actor) pausable(ctx context.Context, plan *Reset) (p *pauser, why strin
 			return &pauser{group: group, protocolType: now.ProtocolType, protocol: now.Protocol}, whyNotPaused(now), nil
 		}
 		// DescribeGroups omits member metadata during a rebalance.
-		if !rpc.Sleep(ctx, stablePoll) {
+		if !xtime.Sleep(ctx, stablePoll) {
 			return nil, "", fmt.Errorf("the group is in the state %s: %w", now.State, context.Cause(ctx))
 		}
 	}
@@ -305,7 +305,7 @@ func (r *liveReset) move(ctx context.Context) error {
 		return errRejoin // the members have resumed
 	}
 	r.answer.Errors = append(r.answer.Errors, wrong...)
-	rpc.Sleep(ctx, resetHold)
+	xtime.Sleep(ctx, resetHold)
 	return nil
 }
 

@@ -12,9 +12,9 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/internal/exchange"
-	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 const (
@@ -59,7 +59,7 @@ func (p *pauser) during(ctx context.Context, f func(context.Context) error) erro
 		if errors.Is(err, kerr.UnknownMemberID) {
 			p.id = ""
 		}
-		if !rpc.Sleep(ctx, pauseHeartbeat) {
+		if !xtime.Sleep(ctx, pauseHeartbeat) {
 			return err
 		}
 	}
@@ -96,7 +96,7 @@ func (p *pauser) pause(ctx context.Context) error {
 	}
 	joined := time.Now()
 	for !reply.Paused {
-		if !rpc.Sleep(ctx, pauseHeartbeat) {
+		if !xtime.Sleep(ctx, pauseHeartbeat) {
 			return errNotPaused
 		}
 		if err := p.heartbeat(ctx); err != nil {

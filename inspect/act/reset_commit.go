@@ -11,9 +11,9 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/internal/exchange"
-	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/inspect/problem"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 const (
@@ -237,7 +237,7 @@ func (a *Actor) commits(ctx context.Context, group string) (map[predict.TopicPar
 	}
 	fetched, err := exchange.Await(ctx, fetch)
 	// On a new cluster, the first request creates __consumer_offsets, which outlasts kgo's retries.
-	for tries := 0; tries < coordinatorTries && isGroupError(err) && rpc.Sleep(ctx, coordinatorBackoff); tries++ {
+	for tries := 0; tries < coordinatorTries && isGroupError(err) && xtime.Sleep(ctx, coordinatorBackoff); tries++ {
 		fetched, err = exchange.Await(ctx, fetch)
 	}
 	committed := map[predict.TopicPartition]Commit{}

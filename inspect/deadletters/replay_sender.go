@@ -13,6 +13,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/internal/sideclient"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 const (
@@ -78,7 +79,7 @@ func (s *sender) send(ctx context.Context, part span) error {
 // write waits for the rate limit, sends a batch, and commits the progress, which is next if all
 // records were acknowledged.
 func (s *sender) write(ctx context.Context, batch []Record, next int64) error {
-	if !rpc.Sleep(ctx, time.Until(s.next)) || ctx.Err() != nil {
+	if !xtime.Sleep(ctx, time.Until(s.next)) || ctx.Err() != nil {
 		return ctx.Err()
 	}
 	batch = slices.DeleteFunc(batch, func(record Record) bool { return s.done.isAhead(record.Offset) })

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // In the dual-write phase, a KRaft controller writes /migration twice a second.
@@ -33,7 +34,7 @@ func isSilent(ctx context.Context, found nodes, wait time.Duration, read func() 
 		return false, nil
 	}
 	for start := time.Now(); time.Since(start) < wait; {
-		if !pause(ctx, min(writeCheckInterval, wait-time.Since(start))) {
+		if !xtime.Sleep(ctx, min(writeCheckInterval, wait-time.Since(start))) {
 			return false, ctx.Err()
 		}
 		if now, err := read(); err != nil || !now.written.Equal(found.migration.written) {

@@ -9,6 +9,7 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // retryPause is the delay between reads while ZooKeeper is unreachable.
@@ -88,7 +89,7 @@ func (w *watch) run(ctx context.Context) error {
 					return nil
 				}
 			}
-			if !pause(ctx, retryPause) {
+			if !xtime.Sleep(ctx, retryPause) {
 				return nil
 			}
 			continue
@@ -171,15 +172,4 @@ func (w *watch) refresh() error {
 		w.found.migration, w.migration = migration, changed
 	}
 	return nil
-}
-
-func pause(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

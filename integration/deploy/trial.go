@@ -15,6 +15,7 @@ import (
 
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/ledger"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 const (
@@ -283,10 +284,8 @@ func (t *trial) settle(ctx context.Context, groups ...*group) error {
 
 // pause sleeps for d, or returns the cause if ctx is canceled.
 func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
+	if !xtime.Sleep(ctx, d) {
 		return context.Cause(ctx)
 	}
+	return nil
 }

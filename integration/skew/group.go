@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/groupkit/groupkit/integration/internal/ledger"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // A group is one setup with one load and size.
@@ -63,16 +64,6 @@ func (s *seat) handle(ctx context.Context, partition int32, offset int64, value 
 	defer s.busy.Unlock()
 	if ctx.Err() == nil {
 		s.group.note(s.index, partition, offset, time.Now())
-		sleep(ctx, time.Duration(float64(binary.BigEndian.Uint64(value))/s.speed()))
-	}
-}
-
-// sleep reports whether d passed before ctx was canceled.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
+		xtime.Sleep(ctx, time.Duration(float64(binary.BigEndian.Uint64(value))/s.speed()))
 	}
 }

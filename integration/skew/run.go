@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/integration/internal/ledger"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // readyTimeout limits the wait for a topic to be created, and for a group to become stable.
@@ -118,7 +119,7 @@ func await(ctx context.Context, name string, ready func() bool) error {
 		if time.Now().After(deadline) {
 			return fmt.Errorf("%s is not ready after %s: retry on an idle machine", name, readyTimeout)
 		}
-		if !sleep(ctx, time.Second) {
+		if !xtime.Sleep(ctx, time.Second) {
 			return context.Cause(ctx)
 		}
 	}
@@ -134,7 +135,7 @@ func write(ctx context.Context, client *kgo.Client, topics []*topic, began time.
 	for elapsed := time.Duration(0); elapsed < length; elapsed += tick {
 		for i, t := range topics {
 			due := began.Add(elapsed + tick*time.Duration(i)/time.Duration(len(topics)))
-			if !sleep(ctx, time.Until(due)) {
+			if !xtime.Sleep(ctx, time.Until(due)) {
 				return context.Cause(ctx)
 			}
 			for partition, s := range t.streams {
@@ -151,7 +152,7 @@ func write(ctx context.Context, client *kgo.Client, topics []*topic, began time.
 			}
 		}
 	}
-	sleep(ctx, time.Until(began.Add(length)))
+	xtime.Sleep(ctx, time.Until(began.Add(length)))
 	_ = client.Flush(ctx) // fails only if ctx is canceled
 	return context.Cause(ctx)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/inspect/explain"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // Cases returns an incident for each cause, and healthy groups that resemble incidents.
@@ -49,14 +50,14 @@ func thirdBlocks(g *Group) {
 func flap(ctx context.Context, g *Group) {
 	for ctx.Err() == nil {
 		w := g.Start("flapper")
-		sleep(ctx, 3*time.Second)
+		xtime.Sleep(ctx, 3*time.Second)
 		w.Leave()
-		sleep(ctx, 2*time.Second)
+		xtime.Sleep(ctx, 2*time.Second)
 	}
 }
 
 func joinGarbled(ctx context.Context, g *Group) {
-	sleep(ctx, 3*time.Second)
+	xtime.Sleep(ctx, 3*time.Second)
 	g.startPlain("garbled", kgo.Balancers(garbledBalancer{kgo.CooperativeStickyBalancer()}))
 }
 
@@ -88,9 +89,9 @@ func classicCases() []Case {
 		{
 			Name: "a group that is scaled", setUp: three(),
 			provoke: func(ctx context.Context, g *Group) {
-				sleep(ctx, 3*time.Second)
+				xtime.Sleep(ctx, 3*time.Second)
 				g.Start("d")
-				sleep(ctx, 10*time.Second)
+				xtime.Sleep(ctx, 10*time.Second)
 				g.started()[0].Leave()
 			},
 			cause: explain.Fine, says: "not back by the end of the observed period",
@@ -99,9 +100,9 @@ func classicCases() []Case {
 			// An idle member does not commit, which must not look like an expired session.
 			Name: "a member that leaves after a long idle period", setUp: three(),
 			provoke: func(ctx context.Context, g *Group) {
-				sleep(ctx, 5*time.Second)
+				xtime.Sleep(ctx, 5*time.Second)
 				g.idle.Store(true)
-				sleep(ctx, 12*time.Second)
+				xtime.Sleep(ctx, 12*time.Second)
 				g.started()[0].Leave()
 			},
 			cause: explain.Fine, says: "1 member went",
@@ -114,7 +115,7 @@ func classicCases() []Case {
 		{
 			Name: "a member that is slow to rejoin", setUp: thirdBlocks,
 			provoke: func(ctx context.Context, g *Group) {
-				sleep(ctx, 3*time.Second)
+				xtime.Sleep(ctx, 3*time.Second)
 				g.started()[2].slowDown(ctx, 14*time.Second)
 				g.Start("d")
 			},
@@ -127,9 +128,9 @@ func classicCases() []Case {
 			Name: "a rolling restart without static membership", setUp: three(),
 			provoke: func(ctx context.Context, g *Group) {
 				for i, name := range []string{"a", "b", "c"} {
-					sleep(ctx, 3*time.Second)
+					xtime.Sleep(ctx, 3*time.Second)
 					g.started()[i].Leave()
-					sleep(ctx, 2*time.Second)
+					xtime.Sleep(ctx, 2*time.Second)
 					g.Start(name)
 				}
 			},
@@ -138,7 +139,7 @@ func classicCases() []Case {
 		{
 			Name: "a session that expires", setUp: three(kgo.SessionTimeout(10 * time.Second)),
 			provoke: func(ctx context.Context, g *Group) {
-				sleep(ctx, 8*time.Second)
+				xtime.Sleep(ctx, 8*time.Second)
 				g.started()[1].setCut(true)
 			},
 			cause: explain.SessionExpired, says: `"b`,
@@ -146,9 +147,9 @@ func classicCases() []Case {
 		{
 			Name: "a static member that restarts too late", setUp: threeStatic(),
 			provoke: func(ctx context.Context, g *Group) {
-				sleep(ctx, 4*time.Second)
+				xtime.Sleep(ctx, 4*time.Second)
 				g.started()[1].Leave()
-				sleep(ctx, 14*time.Second)
+				xtime.Sleep(ctx, 14*time.Second)
 				g.startStatic("b")
 			},
 			cause: explain.SessionExpired, says: `"instance-b"`,
@@ -157,7 +158,7 @@ func classicCases() []Case {
 			// Kafka writes a record of the same generation, with the time at which the group became stable.
 			Name: "a static member that restarts in time", setUp: threeStatic(kgo.SessionTimeout(15 * time.Second)),
 			provoke: func(ctx context.Context, g *Group) {
-				sleep(ctx, 8*time.Second)
+				xtime.Sleep(ctx, 8*time.Second)
 				// Restart a follower, because a restarted leader triggers a rebalance.
 				i := slices.IndexFunc(g.started(), func(w *Worker) bool { return !w.hooks.Leading() })
 				g.started()[i].Leave()
@@ -168,7 +169,7 @@ func classicCases() []Case {
 		{
 			Name: "a member whose protocols do not match", setUp: three(),
 			provoke: func(ctx context.Context, g *Group) {
-				sleep(ctx, 3*time.Second)
+				xtime.Sleep(ctx, 3*time.Second)
 				g.startWith("stranger", protocols(assign.Range()))
 			},
 			cause: explain.ProtocolMismatch, says: "stranger", missedBy: []Source{fromPolls, fromLog},
@@ -177,7 +178,7 @@ func classicCases() []Case {
 			Name: "a subscription that changes", setUp: three(),
 			provoke: func(ctx context.Context, g *Group) {
 				other := g.env.NewTopic(2)
-				sleep(ctx, 4*time.Second)
+				xtime.Sleep(ctx, 4*time.Second)
 				g.started()[0].client.AddConsumeTopics(other)
 			},
 			cause: explain.SubscriptionChanged, says: "changed its subscription",
@@ -185,7 +186,7 @@ func classicCases() []Case {
 		{
 			Name: "partitions that are added", setUp: three(),
 			provoke: func(ctx context.Context, g *Group) {
-				sleep(ctx, 5*time.Second)
+				xtime.Sleep(ctx, 5*time.Second)
 				g.env.SetPartitions(g.Topic, Partitions+3)
 			},
 			cause: explain.PartitionsChanged, says: "partition count of a subscribed topic changed",
@@ -217,7 +218,7 @@ func classicCases() []Case {
 				g.AwaitMembers(3)
 			},
 			provoke: func(ctx context.Context, g *Group) {
-				sleep(ctx, 3*time.Second)
+				xtime.Sleep(ctx, 3*time.Second)
 				g.assignTime.Store(int64(7 * time.Second)) // 10 s or more would look like a missing assignment
 				g.startSlowAssignor("d")
 			},
@@ -232,11 +233,11 @@ func classicCases() []Case {
 				g.AwaitMembers(2)
 			},
 			provoke: func(ctx context.Context, g *Group) {
-				sleep(ctx, 2*time.Second)
+				xtime.Sleep(ctx, 2*time.Second)
 				for _, name := range []string{"c", "d", "e"} {
 					g.startWith(name, protocols(assign.RoundRobin(), assign.Range()))
 				}
-				sleep(ctx, 12*time.Second)
+				xtime.Sleep(ctx, 12*time.Second)
 				for _, w := range g.started()[2:] {
 					w.Leave()
 				}
@@ -289,12 +290,12 @@ func kip848Cases() []Case {
 				g.startPlain("a", kip848)
 				g.AwaitMembers(1) // so that the next member revokes nothing yet
 				g.startPlain("slow", kip848, kgo.OnPartitionsRevoked(func(ctx context.Context, _ *kgo.Client, _ map[string][]int32) {
-					sleep(ctx, time.Duration(g.revokeTime.Swap(0)))
+					xtime.Sleep(ctx, time.Duration(g.revokeTime.Swap(0)))
 				}))
 				g.AwaitMembers(2)
 			},
 			provoke: func(ctx context.Context, g *Group) {
-				sleep(ctx, 3*time.Second)
+				xtime.Sleep(ctx, 3*time.Second)
 				g.revokeTime.Store(int64(15 * time.Second))
 				g.startPlain("d", kip848)
 			},
@@ -309,11 +310,11 @@ func kip848Cases() []Case {
 				g.AwaitMembers(3)
 			},
 			provoke: func(ctx context.Context, g *Group) {
-				sleep(ctx, 2*time.Second)
+				xtime.Sleep(ctx, 2*time.Second)
 				for _, name := range []string{"d", "e", "f"} {
 					g.startPlain(name, kip848)
 				}
-				sleep(ctx, 14*time.Second)
+				xtime.Sleep(ctx, 14*time.Second)
 				g.started()[0].Leave()
 			},
 			cause: explain.Fine, says: "not back by the end of the observed period",

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -152,17 +153,9 @@ func (g *Group) isStable(admin *kadm.Client, members int) (bool, string) {
 func (g *Group) produce(ctx context.Context) {
 	client, _ := g.env.Client("producer", kgo.DefaultProduceTopic(g.Topic), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 	defer client.Close()
-	for ; ctx.Err() == nil; sleep(ctx, 200*time.Millisecond) {
+	for ; ctx.Err() == nil; xtime.Sleep(ctx, 200*time.Millisecond) {
 		for n := 0; n < 2*Partitions && !g.idle.Load(); n++ {
 			client.Produce(ctx, kgo.StringRecord(fmt.Sprint(n)), nil)
 		}
-	}
-}
-
-// sleep waits for d, or until ctx is canceled.
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
 	}
 }

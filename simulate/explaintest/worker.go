@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -33,7 +34,7 @@ func (w *Worker) poll(ctx context.Context) {
 		cancel()
 		if d := time.Duration(w.batchTime.Load()); d > 0 {
 			w.slowBatches.Add(1)
-			sleep(ctx, d)
+			xtime.Sleep(ctx, d)
 		}
 		w.client.AllowRebalance()
 	}
@@ -43,7 +44,7 @@ func (w *Worker) poll(ctx context.Context) {
 func (w *Worker) slowDown(ctx context.Context, d time.Duration) {
 	w.batchTime.Store(int64(d))
 	for before := w.slowBatches.Load(); w.slowBatches.Load() == before && ctx.Err() == nil; {
-		sleep(ctx, 50*time.Millisecond)
+		xtime.Sleep(ctx, 50*time.Millisecond)
 	}
 }
 

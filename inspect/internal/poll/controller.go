@@ -19,6 +19,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/inspect/watch"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // watchController polls the quorum through the brokers in rotation. Brokers block DescribeQuorum
@@ -32,7 +33,7 @@ func (w *watcher) watchController(ctx context.Context) {
 	if !w.awaitLayout(ctx) {
 		return
 	}
-	for began := time.Now(); rpc.Sleep(ctx, time.Until(began)); began = began.Add(pollInterval) {
+	for began := time.Now(); xtime.Sleep(ctx, time.Until(began)); began = began.Add(pollInterval) {
 		if w.kraftOnly.Load() && w.hasController() {
 			continue
 		}
@@ -147,7 +148,7 @@ func (w *watcher) watchControllers(ctx context.Context) {
 		// Use rate limiter keys that cannot collide with broker IDs.
 		limited := math.MinInt32 + int32(i)
 		w.all.Go(func() {
-			for began := time.Now(); rpc.Sleep(ctx, time.Until(began.Add(pollInterval))); began = time.Now() {
+			for began := time.Now(); xtime.Sleep(ctx, time.Until(began.Add(pollInterval))); began = time.Now() {
 				if w.limiter.Wait(ctx, limited, false) {
 					w.pollListener(ctx, seed)
 				}

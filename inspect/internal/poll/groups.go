@@ -14,6 +14,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/inspect/watch"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 const (
@@ -151,7 +152,7 @@ func (c *coordinatorWatch) run(ctx context.Context) {
 		if read && !c.isProbing() {
 			interval = describeInterval
 		}
-		if !rpc.Sleep(ctx, time.Until(began.Add(pollInterval))) {
+		if !xtime.Sleep(ctx, time.Until(began.Add(pollInterval))) {
 			return
 		}
 	}

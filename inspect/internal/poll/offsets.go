@@ -16,6 +16,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/inspect/watch"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // maxOffsetsInterval is the poll interval for lag, unless stalls are to be reported sooner.
@@ -31,7 +32,7 @@ func (w *watcher) watchOffsets(ctx context.Context) {
 	unauthorized := map[string]bool{}
 	stuckSoFar := stuckOffsets{}
 	offsetsInterval := min(maxOffsetsInterval, max(w.stallAfter()/3, pollInterval))
-	for began := time.Now(); rpc.Sleep(ctx, time.Until(began)); began = began.Add(offsetsInterval) {
+	for began := time.Now(); xtime.Sleep(ctx, time.Until(began)); began = began.Add(offsetsInterval) {
 		known, _ := w.layoutNow()
 		lag := lagPoll{watcher: w, committed: map[string]map[rpc.PartitionID]int64{}, topics: map[string]bool{}, unauthorized: unauthorized, stuck: stuckSoFar, failed: map[int32]failedOffsets{}}
 		rpc.EachNode(known.brokers, func(node int32) { lag.readCommitted(ctx, node) })

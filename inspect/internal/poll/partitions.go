@@ -16,6 +16,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/inspect/watch"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 const (
@@ -118,7 +119,7 @@ func (w *watcher) waitForNextPoll(ctx context.Context, began time.Time) {
 	if !w.opts.Elections {
 		interval *= 2
 	}
-	rpc.Sleep(ctx, time.Until(began.Add(interval)))
+	xtime.Sleep(ctx, time.Until(began.Add(interval)))
 }
 
 func (a *metadataPoller) fetch(ctx context.Context, topics []string) (*kmsg.MetadataResponse, time.Time, error) {

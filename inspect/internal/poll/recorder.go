@@ -16,6 +16,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/inspect/watch"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 const (
@@ -68,7 +69,7 @@ func (r *Recorder) Run(ctx context.Context, duration time.Duration) {
 		}
 		next := at.Add(recordInterval)
 		r.full = len(r.Seen) > maxObservations
-		if r.full || next.Sub(began) > duration || !rpc.Sleep(ctx, time.Until(next)) {
+		if r.full || next.Sub(began) > duration || !xtime.Sleep(ctx, time.Until(next)) {
 			return
 		}
 	}

@@ -43,18 +43,6 @@ func Share(ctx context.Context, share float64) (context.Context, context.CancelF
 	return context.WithTimeout(ctx, time.Duration(float64(time.Until(deadline))*share))
 }
 
-// Sleep sleeps, and returns false if ctx is done first.
-func Sleep(ctx context.Context, wait time.Duration) bool {
-	timer := time.NewTimer(wait)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
 // EachNode calls each for all brokers concurrently, so that a hung broker does not delay the
 // others.
 func EachNode(nodes []int32, each func(node int32)) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/problem"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 const (
@@ -239,7 +240,7 @@ func (cluster *Cluster) AwaitCoordinators(ctx context.Context, topic *StateTopic
 				topic = now
 			}
 		}
-		if !pending || !Sleep(ctx, creationPoll) {
+		if !pending || !xtime.Sleep(ctx, creationPoll) {
 			return topic, named
 		}
 	}
@@ -360,7 +361,7 @@ func Coordinators[T any](ctx context.Context, cluster *Cluster, groups []string,
 		// The caller's coordinators may be stale, so look them up again without a delay.
 		first := attempt == 0 && at != nil
 		at = nil
-		if len(groups) > 0 && !first && !Sleep(ctx, coordinatorPause) {
+		if len(groups) > 0 && !first && !xtime.Sleep(ctx, coordinatorPause) {
 			break
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/problem"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // GroupTypes returns the group types in the order in which to try them for a group of unknown type.
@@ -144,7 +145,7 @@ func groupsOf(ctx context.Context, cluster *Cluster, node int32) (*kmsg.ListGrou
 			return resp, err
 		}
 		transient = err
-		if !Sleep(ctx, coordinatorPause) {
+		if !xtime.Sleep(ctx, coordinatorPause) {
 			return nil, transient
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // maxYield is how long a normal request yields to urgent ones.
@@ -56,7 +58,7 @@ func (p *Limiter) Wait(ctx context.Context, node int32, urgent bool) bool {
 			return true
 		}
 		p.mu.Unlock()
-		Sleep(ctx, delay)
+		xtime.Sleep(ctx, delay)
 		p.mu.Lock()
 	}
 	return false

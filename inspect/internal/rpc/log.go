@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect/offsetslog"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // LogBudget bounds how much is read of one partition.
@@ -117,7 +118,7 @@ func (l *LogReader) Scan(ctx context.Context, low, end int64, visit func(*kgo.Re
 			return fmt.Errorf("reading %s-%d at offset %d: the fetch response makes no progress", OffsetsTopicName, l.Partition, at)
 		case throttled > 0:
 			// A throttled fetch returns no records.
-			if !Sleep(ctx, throttled) {
+			if !xtime.Sleep(ctx, throttled) {
 				return ctx.Err()
 			}
 		default:

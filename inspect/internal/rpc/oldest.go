@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/topicpart"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 const (
@@ -110,7 +111,7 @@ func (cluster *Cluster) firstRecords(ctx context.Context, leader int32, from Rec
 		case len(resp.RecordBatches) > 0:
 			return nil, false, errors.New("the fetch response makes no progress")
 		case throttled > 0: // a throttled fetch returns no records
-			if !Sleep(ctx, throttled) {
+			if !xtime.Sleep(ctx, throttled) {
 				return nil, false, ctx.Err()
 			}
 		case committed:

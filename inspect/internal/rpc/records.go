@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 const (
@@ -74,7 +76,7 @@ func (r *RecordsReader) Read(ctx context.Context, p PartitionID, at, end int64, 
 			}
 			return err
 		}
-		if !Sleep(ctx, time.Duration(failures)*50*time.Millisecond) {
+		if !xtime.Sleep(ctx, time.Duration(failures)*50*time.Millisecond) {
 			return ctx.Err()
 		}
 		if err != nil {
@@ -114,7 +116,7 @@ func (r *RecordsReader) fetch(ctx context.Context, p PartitionID, at int64, size
 		return found.Records, next, nil // the next fetch repeats any error
 	}
 	if len(resp.RecordBatches) == 0 && throttled > 0 {
-		Sleep(ctx, throttled)
+		xtime.Sleep(ctx, throttled)
 	}
 	return nil, at, found.Err
 }

@@ -17,18 +17,6 @@ func TestTypeOf(t *testing.T) {
 	}
 }
 
-func TestSleep(t *testing.T) {
-	if !Sleep(t.Context(), time.Millisecond) {
-		t.Error("Sleep returned false with a live context, want true")
-	}
-	ended, cancel := context.WithCancel(t.Context())
-	cancel()
-	began := time.Now()
-	if Sleep(ended, time.Minute) || time.Since(began) > 30*time.Second {
-		t.Error("Sleep completed with a canceled context, want a prompt false")
-	}
-}
-
 // Without a deadline, all attempts together are bounded by one step.
 func TestAttemptsAreOneStep(t *testing.T) {
 	var bounds []time.Time

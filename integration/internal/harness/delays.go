@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // Delays records how late the brokers responded to trivial requests. Tests subtract this
@@ -40,7 +41,7 @@ func MeasureDelays(t *testing.T, c *cluster.Cluster) *Delays {
 		asking.Go(func() {
 			for ctx.Err() == nil {
 				began := time.Now()
-				Sleep(ctx, pause)
+				xtime.Sleep(ctx, pause)
 				req := kmsg.NewPtrMetadataRequest()
 				req.Topics = []kmsg.MetadataRequestTopic{} // none
 				_, err := client.Broker(int(id)).Request(ctx, req)

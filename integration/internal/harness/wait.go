@@ -1,7 +1,6 @@
 package harness
 
 import (
-	"context"
 	"testing"
 	"time"
 )
@@ -24,13 +23,5 @@ func Eventually(t *testing.T, what string, cond func() (ok bool, seen string)) {
 			t.Fatalf("timed out after %s waiting until %s; last state: %s", Patience, what, seen)
 		}
 		time.Sleep(20 * time.Millisecond)
-	}
-}
-
-// Sleep sleeps for d, or until ctx is canceled.
-func Sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
 	}
 }

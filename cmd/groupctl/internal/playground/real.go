@@ -19,6 +19,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/predict"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -104,7 +105,7 @@ func (e *Engine) awaitLeaders(ctx context.Context) error {
 		if known {
 			return nil
 		}
-		if !pause(ctx, 200*time.Millisecond) {
+		if !xtime.Sleep(ctx, 200*time.Millisecond) {
 			return fmt.Errorf("%s has no leaders: %w", e.topic, ctx.Err())
 		}
 	}
@@ -163,16 +164,6 @@ func (e *Engine) steps() []Step {
 	return slices.DeleteFunc(Steps(), func(s Step) bool { return e.real != nil && s.about != AboutGroup })
 }
 
-// pause waits for d, and returns false if ctx is canceled first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
-}
-
 // cleanUp deletes the topic and the groups. It first evicts killed members, because only an empty group
 // can be deleted.
 func (e *Engine) cleanUp() error {
@@ -220,7 +211,7 @@ func (r *realCluster) deleteGroup(ctx context.Context, group string) error {
 		if err == nil || errors.Is(err, kerr.GroupIDNotFound) {
 			return nil
 		}
-		if !errors.Is(err, kerr.NonEmptyGroup) || !pause(ctx, 200*time.Millisecond) {
+		if !errors.Is(err, kerr.NonEmptyGroup) || !xtime.Sleep(ctx, 200*time.Millisecond) {
 			return err
 		}
 	}

@@ -1,0 +1,19 @@
+// Package xtime provides a sleep that can be canceled.
+package xtime
+
+import (
+	"context"
+	"time"
+)
+
+// Sleep waits for d, and returns false if ctx is canceled first.
+func Sleep(ctx context.Context, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
