@@ -73,7 +73,10 @@ const rounding = 1e-12
 
 // fits reports whether the given totals are within the member's caps. c may be nil.
 func (c *caps) fits(member int, partitions int32, weight float64) bool {
-	return c == nil || partitions <= c.partitions[member] && weight <= c.weight[member]*(1+rounding)
+	if c == nil {
+		return true
+	}
+	return partitions <= c.partitions[member] && weight <= c.weight[member]*(1+rounding)
 }
 
 // relax raises the unit caps until all units fit. The total increase is minimal, and is spread
@@ -187,7 +190,8 @@ func (c *caps) network(kinds []kind, base []int32) (n *mincostflow.Network, rais
 	for m, room := range c.units {
 		node := 2 + int32(len(kinds)) + int32(m)
 		n.AddArc(node, sink, base[m], 0)
-		if raised[m] = none; room > base[m] {
+		raised[m] = none
+		if room > base[m] {
 			raised[m] = n.AddArc(node, sink, room-base[m], 1)
 		}
 	}

@@ -185,7 +185,9 @@ func balancePerKind(kinds []kind) {
 		return
 	}
 	members := int32(len(kinds[0].eligible))
-	left, total, owned := make([]int32, len(kinds)), int32(0), false
+	left := make([]int32, len(kinds))
+	total := int32(0)
+	owned := false
 	for k := range kinds {
 		each := kinds[k].size / members
 		left[k] = kinds[k].size % members

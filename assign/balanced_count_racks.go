@@ -25,7 +25,9 @@ type rackScratch struct {
 func (pl *unitPlacer) placeByRack(i int, k int32) {
 	pl.countByRack(i, k)
 	pl.solve()
-	sc, r, placed := &pl.local, pl.racks, pl.placed[i]
+	sc := &pl.local
+	r := pl.racks
+	placed := pl.placed[i]
 	sets, columns := len(r.sets), r.count+1
 	// Iterate backward so that members keep their first units.
 	for u := len(placed) - 1; u >= 0; u-- {
@@ -61,7 +63,9 @@ func (pl *unitPlacer) placeByRack(i int, k int32) {
 
 // countByRack counts releasable and unowned units per rack set, and units to receive per rack.
 func (pl *unitPlacer) countByRack(i int, k int32) {
-	sc, r, kd := &pl.local, pl.racks, &pl.kinds[k]
+	sc := &pl.local
+	r := pl.racks
+	kd := &pl.kinds[k]
 	if sc.at == nil {
 		sc.at = make([]int32, len(pl.keep))
 		sc.free = make([]int32, len(r.sets))

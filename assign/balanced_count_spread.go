@@ -137,12 +137,14 @@ func (s *spreader) place(parts []part, eligible []int32) {
 
 func (s *spreader) canRelease(m int32) bool {
 	q := &s.quotas[m]
-	return q.held > q.high || q.held > q.low && s.spare < 0
+	mayDropToLow := q.held > q.low && s.spare < 0
+	return q.held > q.high || mayDropToLow
 }
 
 func (s *spreader) canReceive(m int32) bool {
 	q := &s.quotas[m]
-	return q.held < q.low || q.held < q.high && s.spare > 0
+	mayRiseToHigh := q.held < q.high && s.spare > 0
+	return q.held < q.low || mayRiseToHigh
 }
 
 // release takes units from the members that have too many. It always takes the unit whose owner has
@@ -292,7 +294,10 @@ func (h *offers) Push(o any)   { *h = append(*h, o.(*offer)) }
 
 func (h offers) Less(i, j int) bool {
 	l, r := h[i].gain(), h[j].gain()
-	return l > r || l == r && h[i].kind > h[j].kind
+	if l != r {
+		return l > r
+	}
+	return h[i].kind > h[j].kind
 }
 
 func (h *offers) Pop() any {

@@ -110,7 +110,8 @@ func placeTier(kinds []kind, t tier, members int, allowed shares, room []int32) 
 	for _, k := range t.kinds {
 		for at := range kinds[k].eligible {
 			cellCount++
-			if arcs++; kinds[k].owned[at] > 0 {
+			arcs++
+			if kinds[k].owned[at] > 0 {
 				arcs++
 			}
 		}

@@ -126,11 +126,18 @@ func (l *moveLimit) best(limit int) []move {
 			mv := &l.from[owner][i]
 			before := l.loadOf(mv.owner, 0)
 			after := l.loadOf(mv.to, mv.weight)
-			if int(mv.partitions) > limit || !l.below(mv.to, mv.partitions, mv.weight) || after > before || after == before && !l.uniform {
+			fits := int(mv.partitions) <= limit && l.below(mv.to, mv.partitions, mv.weight)
+			couldRepeat := after == before && !l.uniform
+			if !fits || after > before || couldRepeat {
 				continue
 			}
-			if best == nil || before > l.loadOf(best.owner, 0) ||
-				mv.owner == best.owner && l.loadOf(mv.to, mv.weight) < l.loadOf(best.to, best.weight) {
+			if best == nil {
+				best = mv
+				continue
+			}
+			heavierSender := before > l.loadOf(best.owner, 0)
+			lighterReceiver := mv.owner == best.owner && after < l.loadOf(best.to, best.weight)
+			if heavierSender || lighterReceiver {
 				best = mv
 			}
 		}

@@ -253,7 +253,10 @@ func (p *problem) sameCapacity() bool {
 	seen := make([]bool, len(p.ix.members))
 	var last []int32
 	for k := range p.kinds {
-		if p.kinds[k].size == 0 || last != nil && sameList(last, p.kinds[k].eligible) {
+		if p.kinds[k].size == 0 {
+			continue
+		}
+		if last != nil && sameList(last, p.kinds[k].eligible) {
 			continue
 		}
 		last = p.kinds[k].eligible

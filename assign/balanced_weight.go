@@ -158,7 +158,9 @@ func (s *weightSolver) rank() {
 	for i := range p.lanes {
 		for u, owner := range p.owner[i] {
 			rank := rankOf[number]
-			s.lane[rank], s.unit[rank], s.owner[rank] = int32(i), int32(u), owner
+			s.lane[rank] = int32(i)
+			s.unit[rank] = int32(u)
+			s.owner[rank] = owner
 			number++
 		}
 	}
@@ -173,7 +175,8 @@ func (s *weightSolver) rank() {
 	if p.caps != nil {
 		s.maxWeight = make([]float64, len(s.capacity))
 		for m, most := range p.caps.weight {
-			if s.maxWeight[m] = math.Ldexp(most, -exponent); heaviest == 0 {
+			s.maxWeight[m] = math.Ldexp(most, -exponent)
+			if heaviest == 0 {
 				s.maxWeight[m] = math.Inf(1) // all real weights are zero, so no weight cap applies
 			}
 		}
@@ -344,8 +347,10 @@ func replace(list []int32, out, in int32) {
 
 // fits reports whether the member stays within its caps after receiving the unit.
 func (s *weightSolver) fits(rank, m int32) bool {
-	return s.maxWeight == nil ||
-		s.count[m]+s.size(rank) <= s.p.caps.partitions[m] && s.totalWeight[m]+s.weight[rank] <= s.maxWeight[m]*(1+rounding)
+	if s.maxWeight == nil {
+		return true
+	}
+	return s.count[m]+s.size(rank) <= s.p.caps.partitions[m] && s.totalWeight[m]+s.weight[rank] <= s.maxWeight[m]*(1+rounding)
 }
 
 // fitsInPlaceOf reports whether swapping unit out for unit in leaves the member within its caps, or

@@ -22,7 +22,8 @@ func (s *weightSolver) placeUnowned(tolerance float64) bool {
 			s.at[rank] = unassigned
 		}
 		s.packHeavy(high)
-		if s.assignGreedily(); s.highest() >= high {
+		s.assignGreedily()
+		if s.highest() >= high {
 			copy(s.at, greedy)
 			s.assignGreedily()
 		}
@@ -44,7 +45,9 @@ func (s *weightSolver) assignGreedily() {
 	}
 	free := false
 	for rank, m := range s.at {
-		if free = free || m == unassigned; m != unassigned {
+		if m == unassigned {
+			free = true
+		} else {
 			give(rank, m)
 		}
 	}
@@ -89,7 +92,9 @@ func (s *weightSolver) packHeavy(high float64) {
 	slices.SortStableFunc(members, func(l, r int32) int { return cmp.Compare(s.capacity[l], s.capacity[r]) })
 	heavy := sort.Search(len(s.weight), func(rank int) bool { return s.weight[rank] <= s.share*s.capacity[members[0]]/4 })
 	heavy = min(max(heavy, binpack.MaxItems), maxPackedUnits, len(s.weight))
-	best, at, room := make([]int32, heavy), make([]int32, heavy), make([]float64, len(members))
+	best := make([]int32, heavy)
+	at := make([]int32, heavy)
+	room := make([]float64, len(members))
 	fits := func(load float64, tightest bool) bool {
 		for i, m := range members {
 			room[i] = load * s.capacity[m]
@@ -98,7 +103,8 @@ func (s *weightSolver) packHeavy(high float64) {
 			to := -1
 			for i, left := range room {
 				if left >= s.weight[rank] && (to < 0 || left < room[to]) {
-					if to = i; !tightest {
+					to = i
+					if !tightest {
 						break
 					}
 				}
@@ -227,7 +233,9 @@ func (r *receivers) take(rank int32) int32 {
 				continue
 			}
 			if best == none || s.lighter(m, best, s.weight[rank]) {
-				best, r.used, r.place = m, h, i
+				best = m
+				r.used = h
+				r.place = i
 			}
 			break
 		}
@@ -236,7 +244,9 @@ func (r *receivers) take(rank int32) int32 {
 		for _, h := range r.heaps {
 			for i, m := range h.members {
 				if s.fits(rank, m) && (best == none || s.lighter(m, best, s.weight[rank])) {
-					best, r.used, r.place = m, h, i
+					best = m
+					r.used = h
+					r.place = i
 				}
 			}
 		}
@@ -254,7 +264,9 @@ func (r *receivers) take(rank int32) int32 {
 				m := members[i]
 				if s.load(m, s.weight[rank]) <= limit && s.fits(rank, m) {
 					if f := s.penalty(rank, m); f < penalty {
-						best, r.place, penalty = m, i, f
+						best = m
+						r.place = i
+						penalty = f
 					}
 				}
 			}
@@ -270,8 +282,11 @@ func (s *weightSolver) choose(rank int32, eligible []int32) int32 {
 	best := eligible[0]
 	fits := s.fits(rank, best)
 	for _, m := range eligible[1:] {
-		if f := s.fits(rank, m); f && !fits || f == fits && s.lighter(m, best, w) {
-			best, fits = m, f
+		hasRoom := s.fits(rank, m)
+		isFirstWithRoom := hasRoom && !fits
+		isLighter := hasRoom == fits && s.lighter(m, best, w)
+		if isFirstWithRoom || isLighter {
+			best, fits = m, hasRoom
 		}
 	}
 	penalty := s.penalty(rank, best)

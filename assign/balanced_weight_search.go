@@ -35,7 +35,8 @@ func (s *weightSolver) balanceLoads(tolerance float64, freeOnly bool) {
 		return
 	}
 	l.low = newLoadHeap(s.loads, all, false)
-	if l.givers = all; freeOnly {
+	l.givers = all
+	if freeOnly {
 		l.givers = slices.DeleteFunc(slices.Clone(all), func(m int32) bool {
 			return !slices.ContainsFunc(s.held[m], func(rank int32) bool { return s.owner[rank] == unassigned })
 		})
@@ -156,7 +157,11 @@ func (l *localSearch) search(heavy int32, lights []int32, swaps bool, best *step
 func (l *localSearch) better(heavy, light int32, weight float64, best *step) (peak float64, better bool) {
 	left := l.load(heavy, -weight)
 	peak = max(l.load(light, weight), left)
-	if peak >= best.peak || l.loads[heavy] <= l.share*(1+l.edge) && left <= l.loads[light] {
+	if peak >= best.peak {
+		return peak, false
+	}
+	withinTolerance := l.loads[heavy] <= l.share*(1+l.edge)
+	if withinTolerance && left <= l.loads[light] {
 		return peak, false
 	}
 	return peak, true

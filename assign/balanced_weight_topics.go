@@ -40,7 +40,8 @@ func newTopicCounts(s *weightSolver, tolerance float64) *topicCounts {
 			if !known {
 				n = int32(len(units))
 				number[class] = n
-				units, capacity = append(units, 0), append(capacity, last)
+				units = append(units, 0)
+				capacity = append(capacity, last)
 			}
 			t.classOf[i] = n
 			units[n] += float64(l.size)
@@ -192,10 +193,18 @@ func (s *weightSolver) exchangesFor(b band, give, to int32) nearest {
 
 // next returns the next unit, or none.
 func (n *nearest) next() (rank int32) {
-	if n.left--; n.left < 0 || n.above < n.first && n.below >= n.last {
+	n.left--
+	hasAbove := n.above >= n.first
+	hasBelow := n.below < n.last
+	exhausted := !hasAbove && !hasBelow
+	if n.left < 0 || exhausted {
 		return none
 	}
-	if n.below >= n.last || n.above >= n.first && n.s.weight[n.held[n.above]]-n.weight <= n.weight-n.s.weight[n.held[n.below]] {
+	aboveIsNearer := hasAbove
+	if hasAbove && hasBelow {
+		aboveIsNearer = n.s.weight[n.held[n.above]]-n.weight <= n.weight-n.s.weight[n.held[n.below]]
+	}
+	if aboveIsNearer {
 		n.above--
 		return n.held[n.above+1]
 	}
@@ -233,7 +242,8 @@ func (s *weightSolver) reduceExcess(b band, group, m int32, owned bool) (changed
 	for i := len(s.held[m]) - 1; i >= 0 && s.topics.room(s, group, m) < 0; i-- {
 		i = min(i, len(s.held[m])-1) // the previous move may have shortened the list
 		give := s.held[m][i]
-		if !owned && s.owner[give] == m || !s.topics.contains(s, group, give) {
+		mustStay := !owned && s.owner[give] == m
+		if mustStay || !s.topics.contains(s, group, give) {
 			continue
 		}
 		if s.offload(b, give, group, owned) {

@@ -74,11 +74,13 @@ func (ix *index) subscriberCapacities() []float64 {
 // them. It samples k, because neighboring values give similar bounds. Weights and capacities must
 // be in descending order.
 func pigeonholeBound(sorted, capacities []float64) float64 {
-	most, sum, next, full := 0.0, 0.0, 1, 1
+	var most, sum float64
+	next, full := 1, 1 // the next values of k to sample
 	for i, w := range sorted {
 		k := i + 1
 		sum += w
-		if k != next && k != full || w == 0 {
+		isSampled := k == next || k == full
+		if !isSampled || w == 0 {
 			continue
 		}
 		if k == next {

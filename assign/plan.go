@@ -141,7 +141,10 @@ func (p Plan) Owner(topic string, partition int32) (member string, ok bool) {
 
 // Clone returns a deep copy of p.
 func (p Plan) Clone() Plan {
-	p.Assignment, p.Withheld, p.Unmet, p.Data = p.Assignment.Clone(), slices.Clone(p.Withheld), slices.Clone(p.Unmet), maps.Clone(p.Data)
+	p.Assignment = p.Assignment.Clone()
+	p.Withheld = slices.Clone(p.Withheld)
+	p.Unmet = slices.Clone(p.Unmet)
+	p.Data = maps.Clone(p.Data)
 	for id, data := range p.Data {
 		p.Data[id] = slices.Clone(data)
 	}
@@ -267,7 +270,8 @@ func sortTopicPartitions(list []TopicPartitions) []TopicPartitions {
 			merged[last].Partitions = append(merged[last].Partitions, tp.Partitions...)
 			continue
 		}
-		merged, own = append(merged, tp), false
+		merged = append(merged, tp)
+		own = false
 	}
 	merged = slices.DeleteFunc(merged, func(tp TopicPartitions) bool { return len(tp.Partitions) == 0 })
 	for i := range merged {

@@ -35,7 +35,9 @@ func (s sticky) Assign(g Group) (Plan, error) {
 	members, topics := slices.Clone(g.Members), slices.Clone(g.Topics)
 	for i := range members {
 		m := &members[i]
-		m.Capacity, m.MaxPartitions, m.MaxWeight = 0, 0, 0
+		m.Capacity = 0
+		m.MaxPartitions = 0
+		m.MaxWeight = 0
 	}
 	for i := range topics {
 		topics[i].Weights = nil

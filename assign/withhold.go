@@ -22,7 +22,9 @@ func Withhold(g Group, target Plan) Plan {
 
 func (ix *index) withhold(target Plan, owners table) Plan {
 	sent := target
-	sent.Assignment, sent.Withheld, sent.Unmet = make(Assignment, len(target.Assignment)), slices.Clone(target.Withheld), slices.Clone(target.Unmet)
+	sent.Assignment = make(Assignment, len(target.Assignment))
+	sent.Withheld = slices.Clone(target.Withheld)
+	sent.Unmet = slices.Clone(target.Unmet)
 	for _, id := range target.Assignment.Members() {
 		m, isMember := ix.memberNumber[id]
 		if !isMember {

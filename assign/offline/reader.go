@@ -109,7 +109,9 @@ func (r *reader) next() byte {
 // value consumes the next value and returns its bytes.
 func (r *reader) value() []byte {
 	first := r.next()
-	start, depth, inString := r.at, 0, first == '"'
+	start := r.at
+	depth := 0
+	inString := first == '"'
 	for r.at++; r.at < len(r.data); r.at++ {
 		c := r.data[r.at]
 		switch {

@@ -72,7 +72,8 @@ type search struct {
 func newSearch(capacities []float64) (p search, counts []int) {
 	for i, c := range capacities {
 		if i == 0 || c != capacities[i-1] {
-			p.sizes, counts = append(p.sizes, c), append(counts, 0)
+			p.sizes = append(p.sizes, c)
+			counts = append(counts, 0)
 		}
 		counts[len(counts)-1]++
 	}
@@ -92,7 +93,9 @@ func (p *search) begin(weights []float64) {
 // or ran out of steps; done distinguishes the two.
 func (p *search) try(load float64, counts []int, steps int) bool {
 	p.steps, p.done = steps, false
-	p.unused, p.rooms, p.size = append(p.unused[:0], counts...), p.rooms[:0], p.size[:0]
+	p.unused = append(p.unused[:0], counts...)
+	p.rooms = p.rooms[:0]
+	p.size = p.size[:0]
 	return p.fits(0, load)
 }
 
@@ -169,7 +172,8 @@ func (p *search) fits(i int, load float64) bool {
 		if room := p.sizes[s] * load; n > 0 && room >= weight {
 			p.unused[s]--
 			p.places[i] = len(p.rooms)
-			p.rooms, p.size = append(p.rooms, room-weight), append(p.size, s)
+			p.rooms = append(p.rooms, room-weight)
+			p.size = append(p.size, s)
 			if p.fits(i+1, load) {
 				return true
 			}
