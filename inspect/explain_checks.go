@@ -79,7 +79,7 @@ type brokerChecker struct {
 // run checks the coordinator, and optionally the group's topics. The checks run concurrently,
 // because a hung broker uses up the time of each.
 func (c *brokerChecker) run(ctx context.Context, withTopics bool) []explain.Check {
-	ctx, cancel := rpc.Step(ctx, 0.9)
+	ctx, cancel := rpc.Step(ctx, rpc.Most)
 	defer cancel()
 	var topics []explain.Check
 	var checking sync.WaitGroup

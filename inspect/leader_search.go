@@ -120,7 +120,7 @@ func (s *leaderSearch) readBackwards(ctx context.Context, reader *rpc.LogReader)
 // readCompacted reads the start of the log, where compaction leaves the record of an old rebalance. It
 // accepts the records that the members confirm as current, which saves reading the commits since.
 func (s *leaderSearch) readCompacted(ctx context.Context, reader *rpc.LogReader) error {
-	ctx, stop := rpc.Share(ctx, 0.5)
+	ctx, stop := rpc.Share(ctx, rpc.Half)
 	defer stop()
 	start, end, err := reader.Bounds(ctx)
 	if err != nil {

@@ -26,7 +26,7 @@ const (
 	logReaders = 4
 	// logShare is the share of the remaining time for reading the log. The rest is for resolving topic
 	// names, and for returning before the deadline.
-	logShare = 0.9
+	logShare = rpc.Most
 )
 
 // errLogWait means that the time limit of the log budget expired before the caller's deadline.
@@ -50,8 +50,9 @@ func (in *Inspector) addLeaders(ctx context.Context, described *descriptions, to
 	byPartition := map[int32][]string{}
 	for _, name := range wire.SortedKeys(groups) {
 		group := groups[name]
-		if group.Type == nil || isClassic(group) && group.ProtocolType == nil {
-			continue // no member has ever joined
+		neverJoined := group.Type != nil && isClassic(group) && group.ProtocolType == nil
+		if group.Type == nil || neverJoined {
+			continue
 		}
 		partition := topic.PartitionOf(name)
 		if partition == nil {

@@ -118,7 +118,8 @@ func (h *Host) Heal() {
 	h.joins.Release()
 	h.logins.Release()
 	for _, conn := range h.Conns() {
-		if conn.Up.Release(); conn.Dropped() {
+		conn.Up.Release()
+		if conn.Dropped() {
 			conn.Reset()
 		}
 	}
@@ -196,7 +197,9 @@ type connection struct {
 
 // Serve implements [greynet.Broker].
 func (c *connection) Serve(request []byte) (response []byte) {
-	h, broker, broken := c.h, c.kfake.broker, c.conn.Broken()
+	h := c.h
+	broker := c.kfake.broker
+	broken := c.conn.Broken()
 	if keyOf(request) == kmsg.JoinGroup && h.joins.Holds() && !(h.joins.Wait(broken) && h.Up.Wait(broken)) {
 		return nil
 	}

@@ -39,9 +39,10 @@ type offsetsFrom struct {
 // offsetsFrom returns the source offsets of the requested partitions, or of all
 // if none is requested, and the source's fencing tokens. The problems explain any missing offsets.
 func (a *Actor) offsetsFrom(ctx context.Context, from *offsetsFrom, requested []predict.TopicPartition) (_ map[predict.TopicPartition]int64, tokens sourceTokens, _ []inspect.Problem) {
-	offsets, whose := from.offsets, "there are no given offsets"
+	offsets := from.offsets
+	noOffsets := "there are no given offsets"
 	if from.group != "" {
-		whose = fmt.Sprintf("the group %q has no committed offsets", from.group)
+		noOffsets = fmt.Sprintf("the group %q has no committed offsets", from.group)
 		answer, found, _ := a.describe(ctx, from.group) // the error is also in Errors
 		if found == nil {
 			return nil, tokens, answer.Errors
@@ -63,12 +64,13 @@ func (a *Actor) offsetsFrom(ctx context.Context, from *offsetsFrom, requested []
 		maps.Copy(offsets, ahead)
 	}
 	if len(offsets) == 0 {
-		return nil, tokens, []inspect.Problem{{Code: CodeNotCommitted, Target: from.group, Message: whose + "; check the source of the offsets"}}
+		return nil, tokens, []inspect.Problem{{Code: CodeNotCommitted, Target: from.group, Message: noOffsets + "; check the source of the offsets"}}
 	}
 	if len(requested) == 0 {
 		return offsets, tokens, nil
 	}
-	picked, problems := map[predict.TopicPartition]int64{}, []inspect.Problem(nil)
+	picked := map[predict.TopicPartition]int64{}
+	var problems []inspect.Problem
 	for _, wanted := range requested {
 		offset, found := offsets[wanted]
 		if found {
@@ -76,12 +78,13 @@ func (a *Actor) offsetsFrom(ctx context.Context, from *offsetsFrom, requested []
 		} else if wanted.Partition == predict.AllPartitions {
 			for at, offset := range offsets {
 				if at.Topic == wanted.Topic {
-					found, picked[at] = true, offset
+					picked[at] = offset
+					found = true
 				}
 			}
 		}
 		if !found {
-			problems = append(problems, inspect.Problem{Code: CodeNotCommitted, Target: nameOf(wanted), Message: fmt.Sprintf("%s in %s; name only partitions that have a source offset", whose, nameOf(wanted))})
+			problems = append(problems, inspect.Problem{Code: CodeNotCommitted, Target: nameOf(wanted), Message: fmt.Sprintf("%s in %s; name only partitions that have a source offset", noOffsets, nameOf(wanted))})
 		}
 	}
 	return picked, tokens, problems

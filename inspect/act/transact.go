@@ -51,7 +51,8 @@ func (a *Actor) transacted(ctx context.Context, group string, committed map[pred
 	stored, err := exchange.Await(ctx, func() (kadm.OffsetResponses, error) {
 		return kadm.NewClient(a.client).FetchOffsets(ctx, second)
 	})
-	if err != nil && !likely || errors.Is(err, kerr.GroupIDNotFound) || errors.Is(err, kerr.GroupAuthorizationFailed) {
+	mayIgnore := !likely || errors.Is(err, kerr.GroupIDNotFound) || errors.Is(err, kerr.GroupAuthorizationFailed)
+	if err != nil && mayIgnore {
 		return nil, nil
 	}
 	return stored, err
@@ -101,7 +102,8 @@ func (a *Actor) checkTransacted(ctx context.Context, reset *Reset, committed map
 		if row.To == nil || row.From == nil {
 			return row.To == nil && row.From == nil
 		}
-		return row.To.Offset == row.From.Offset || row.To.Offset >= row.End || running && row.To.Offset > row.From.Offset
+		advancesRunningGroup := running && row.To.Offset > row.From.Offset
+		return row.To.Offset == row.From.Offset || row.To.Offset >= row.End || advancesRunningGroup
 	})
 	if len(moved) == 0 {
 		return nil

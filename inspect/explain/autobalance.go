@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/groupkit/groupkit/inspect/watch"
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 // loadReason begins the reason that a leader logs for a rebalance by member.Config.AutoBalance.
@@ -55,13 +56,13 @@ func (r *rebalance) describeForLoad() string {
 }
 
 func losesPartitions(previous, current watch.Member) bool {
-	kept := map[partition]bool{}
+	kept := map[topicpart.ID]bool{}
 	for _, tp := range current.Assigned {
 		for _, p := range tp.Partitions {
-			kept[partition{tp.Topic, p}] = true
+			kept[topicpart.Of(tp.Topic, p)] = true
 		}
 	}
 	return slices.ContainsFunc(previous.Assigned, func(tp watch.TopicPartitions) bool {
-		return slices.ContainsFunc(tp.Partitions, func(p int32) bool { return !kept[partition{tp.Topic, p}] })
+		return slices.ContainsFunc(tp.Partitions, func(p int32) bool { return !kept[topicpart.Of(tp.Topic, p)] })
 	})
 }

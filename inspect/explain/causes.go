@@ -238,7 +238,8 @@ func detectProtocols(h *history) []*finding {
 			last = o.At
 			ref := refOf(*o.Said)
 			rejected[ref.ID+ref.ClientID] = ref
-			fromElection, fromOthers = fromElection || o.Said.inElection(), fromOthers || !o.Said.inElection()
+			fromElection = fromElection || o.Said.inElection()
+			fromOthers = fromOthers || !o.Said.inElection()
 			verdict.addEvidence(o.At, o.Source, fmt.Sprintf("%s was rejected: %s", memberName(ref), o.Said.Error))
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/groupkit/groupkit/inspect/watch"
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 // Check is the result of checking one condition of a healthy group. A [Fine] verdict lists the checks
@@ -105,7 +106,7 @@ func failedChecks(h *history, kinds ...CheckKind) []*finding {
 
 // isExplainedByCheck reports whether a failed check accounts for a backlog.
 func (h *history) isExplainedByCheck(backlog Observation) bool {
-	p := partition{backlog.Backlog.Topic, backlog.Backlog.Partition}
+	p := topicpart.Of(backlog.Backlog.Topic, backlog.Backlog.Partition)
 	return slices.ContainsFunc(h.checks, func(o Observation) bool {
 		return o.Check.Result == CheckFailed && contains(o.Check.Partitions, p)
 	})

@@ -89,7 +89,8 @@ func (c *clientBuilder) find(m watch.MemberRef) []int {
 func (c *clientBuilder) new(m watch.MemberRef) int {
 	i := len(c.clients)
 	name := identityOf(m)
-	c.clients, c.ended = append(c.clients, Client{MemberRef: m}), append(c.ended, time.Time{})
+	c.clients = append(c.clients, Client{MemberRef: m})
+	c.ended = append(c.ended, time.Time{})
 	c.byName[name] = append(c.byName[name], i)
 	return i
 }

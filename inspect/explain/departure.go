@@ -9,6 +9,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect/explain/internal/about"
 	"github.com/groupkit/groupkit/inspect/watch"
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 // departureKind is the way in which a member left the group.
@@ -396,7 +397,7 @@ func (h *history) commitTimes(m watch.Member, r *rebalance) []time.Time {
 	var times []time.Time
 	for _, topic := range m.Assigned {
 		for _, p := range topic.Partitions {
-			for _, o := range h.commits[partition{topic.Topic, p}] {
+			for _, o := range h.commits[topicpart.Of(topic.Topic, p)] {
 				if o.At.After(since) && o.At.Before(r.at) {
 					times = append(times, o.At)
 				}

@@ -3,6 +3,8 @@ package explain
 import (
 	"slices"
 	"time"
+
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 // observations is an immutable index of a group's observations. Every list is
@@ -14,7 +16,7 @@ type observations struct {
 	checks   []Observation
 	polls    []Observation // observations with Look
 	waits    []wait
-	commits  map[partition][]Observation
+	commits  map[topicpart.ID][]Observation
 	backlogs []Observation
 	lags     []Observation
 	loads    []Observation
@@ -26,7 +28,7 @@ type observations struct {
 	// assignorSwitches holds each member's switches to and from server-side
 	// assignment.
 	assignorSwitches map[string][]Observation
-	partitionEvents  map[partition][]Observation
+	partitionEvents  map[topicpart.ID][]Observation
 	assignorRuns     []assignorRun // slow runs only
 	sizes            map[string][]Observation
 	timeouts         map[string]timeouts // by member
@@ -35,20 +37,15 @@ type observations struct {
 	isRead           bool // __consumer_offsets has any record of the group
 }
 
-type partition struct {
-	topic     string
-	partition int32
-}
-
 // timeouts are the values that a member sent when it joined.
 type timeouts struct{ session, rebalance time.Duration }
 
 func newObservations(group string, all []Observation, limits Limits) *observations {
 	obs := &observations{
 		group: group, limits: limits.withDefaults(),
-		commits: map[partition][]Observation{}, sizes: map[string][]Observation{}, timeouts: map[string]timeouts{},
+		commits: map[topicpart.ID][]Observation{}, sizes: map[string][]Observation{}, timeouts: map[string]timeouts{},
 		eventsBy: map[string][]Observation{}, eventsByInstance: map[string][]Observation{}, assignorSwitches: map[string][]Observation{},
-		partitionEvents: map[partition][]Observation{},
+		partitionEvents: map[topicpart.ID][]Observation{},
 	}
 	obs.all = slices.Clone(all)
 	slices.SortStableFunc(obs.all, byTime)
@@ -66,7 +63,7 @@ func newObservations(group string, all []Observation, limits Limits) *observatio
 		case o.Look != nil:
 			obs.polls = append(obs.polls, o)
 		case o.Commit != nil && (o.Source == SourceLog || !logged):
-			key := partition{o.Commit.Topic, o.Commit.Partition}
+			key := topicpart.Of(o.Commit.Topic, o.Commit.Partition)
 			obs.commits[key] = append(obs.commits[key], o)
 		case o.Backlog != nil:
 			obs.backlogs = append(obs.backlogs, o)
@@ -77,7 +74,7 @@ func newObservations(group string, all []Observation, limits Limits) *observatio
 		case o.Load != nil:
 			obs.loads = append(obs.loads, o)
 		case o.Said != nil && o.Said.isAboutPartition():
-			key := partition{o.Said.Topic, o.Said.Partition}
+			key := topicpart.Of(o.Said.Topic, o.Said.Partition)
 			obs.partitionEvents[key] = append(obs.partitionEvents[key], o)
 		case o.Said != nil && o.Said.isWarning() && !o.Said.isAnalyzed():
 			// It is only quoted, and proves nothing about membership.

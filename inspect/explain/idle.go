@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/inspect/watch"
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 // caughtUpWithin is the time allowed after a rebalance for a partition's new
@@ -26,7 +27,7 @@ func (h *history) whyNotIdle(m watch.Member, r *rebalance, last time.Time, silen
 			before := 0
 			after := 0
 			repeated := 0
-			all := h.commits[partition{topic.Topic, p}]
+			all := h.commits[topicpart.Of(topic.Topic, p)]
 			for i := firstFrom(all, since.Add(1)); i < len(all) && all[i].At.Before(r.at); i++ {
 				if previous < 0 {
 					previous = i

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/inspect/watch"
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 // state is the group's membership from a given time. A member whose partitions
@@ -205,7 +206,7 @@ func (b timelineBuilder) lastCommit(l membership) time.Time {
 	for _, had := range slices.Backward(l.had) {
 		for _, topic := range had.Partitions {
 			for _, p := range topic.Partitions {
-				commits := b.commits[partition{topic.Topic, p}]
+				commits := b.commits[topicpart.Of(topic.Topic, p)]
 				if i := firstFrom(commits, had.To); i > 0 && commits[i-1].At.After(had.From) && commits[i-1].At.After(last) {
 					last = commits[i-1].At
 				}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect/explain/internal/about"
 	"github.com/groupkit/groupkit/inspect/watch"
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 // Backlog describes the records that are waiting for a group in one partition.
@@ -153,16 +154,16 @@ func isStalled(h *history, o Observation) bool {
 // ownersGone counts the owners that went away while a backlog, observed at now, was waiting.
 func ownersGone(h *history, b *Backlog, now time.Time) (n int) {
 	for _, d := range h.allDepartures {
-		if now.Sub(d.rebalance.at) <= b.Waited && contains(d.member.Assigned, partition{b.Topic, b.Partition}) {
+		if now.Sub(d.rebalance.at) <= b.Waited && contains(d.member.Assigned, topicpart.Of(b.Topic, b.Partition)) {
 			n++
 		}
 	}
 	return n
 }
 
-func contains(list []watch.TopicPartitions, p partition) bool {
+func contains(list []watch.TopicPartitions, p topicpart.ID) bool {
 	return slices.ContainsFunc(list, func(assigned watch.TopicPartitions) bool {
-		return assigned.Topic == p.topic && slices.Contains(assigned.Partitions, p.partition)
+		return assigned.Topic == p.Topic && slices.Contains(assigned.Partitions, p.Partition)
 	})
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/internal/parse"
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 // Memory limits: events kept, bytes per line, other groups counted by name, and failed records
@@ -95,8 +96,8 @@ func (h Heard) Without(group string) string {
 func ReadMemberEvents(r io.Reader, group string, since time.Time) (parsed Heard, err error) {
 	lines := bufio.NewReaderSize(r, maxLineBytes)
 	type failing struct {
-		member string
-		partition
+		member    string
+		partition topicpart.ID
 	}
 	// A failing handler logs every attempt, so each record gets two adjacent entries in parsed.Said,
 	// for its first and its latest failure. failures has the indexes of the first.
@@ -138,7 +139,7 @@ func ReadMemberEvents(r io.Reader, group string, since time.Time) (parsed Heard,
 			continue
 		}
 		o := Observation{At: time.Time(line.Time), Source: SourceMember, Said: &event}
-		key := failing{event.Member, partition{event.Topic, event.Partition}}
+		key := failing{event.Member, topicpart.Of(event.Topic, event.Partition)}
 		failed, isFailure := failures[key], event.Kind == eventHandlerFailed
 		known := slices.IndexFunc(failed, func(i int) bool { return parsed.Said[i].Said.repeats(&event) })
 		switch {

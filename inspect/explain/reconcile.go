@@ -6,6 +6,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect/explain/internal/about"
 	"github.com/groupkit/groupkit/inspect/watch"
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 // defaultHeartbeat is the default of group.consumer.heartbeat.interval.ms, the
@@ -79,16 +80,16 @@ func laggingMembers(h *history) []*stall {
 
 // without returns the partitions that are in list but not in others.
 func without(list, others []watch.TopicPartitions) []string {
-	taken := map[partition]bool{}
+	taken := map[topicpart.ID]bool{}
 	for _, t := range others {
 		for _, p := range t.Partitions {
-			taken[partition{t.Topic, p}] = true
+			taken[topicpart.Of(t.Topic, p)] = true
 		}
 	}
 	var rest []string
 	for _, t := range list {
 		for _, p := range t.Partitions {
-			if !taken[partition{t.Topic, p}] {
+			if !taken[topicpart.Of(t.Topic, p)] {
 				rest = append(rest, fmt.Sprintf("%s-%d", t.Topic, p))
 			}
 		}

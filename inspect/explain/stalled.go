@@ -9,6 +9,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect/explain/internal/about"
 	"github.com/groupkit/groupkit/internal/shell"
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 // stalledFinding explains backlogs whose committed offset does not move. A stall alone says nothing
@@ -100,7 +101,7 @@ func failedAlike(h *history, b *Backlog, e *MemberEvent) *Observation {
 		return nil
 	}
 	words := func(e *MemberEvent) []string { return strings.FieldsFunc(e.Error, unicode.IsDigit) }
-	for _, o := range slices.Backward(h.partitionEvents[partition{b.Topic, b.Partition}]) {
+	for _, o := range slices.Backward(h.partitionEvents[topicpart.Of(b.Topic, b.Partition)]) {
 		other := o.Said
 		end := other.Offset + int64(other.Records)
 		isApart := end <= e.Offset || other.Offset >= e.Offset+int64(e.Records)
@@ -130,7 +131,7 @@ func blockingRebalance(h *history, b *Backlog) *wait {
 // backlog's committed offset, or nil. Offsets and member IDs, not times, show that it still applies.
 func reportOn(h *history, b *Backlog) *Observation {
 	var failure, state *Observation
-	events := h.partitionEvents[partition{b.Topic, b.Partition}]
+	events := h.partitionEvents[topicpart.Of(b.Topic, b.Partition)]
 	for i := range events {
 		e := events[i].Said
 		isOwner := b.Owner == nil || b.Owner.ID == e.Member
@@ -195,7 +196,7 @@ func describeReport(h *history, e *MemberEvent) string {
 		description = "it failed in " + name
 	}
 	if e.Kind == eventHandlerFailed { // Attempt says little, because its count restarts
-		events := h.partitionEvents[partition{e.Topic, e.Partition}]
+		events := h.partitionEvents[topicpart.Of(e.Topic, e.Partition)]
 		first := events[slices.IndexFunc(events, func(o Observation) bool { return o.Said.repeats(e) })]
 		if first.Said != e {
 			description += ", first at " + first.At.UTC().Format(time.TimeOnly+"Z")
@@ -230,7 +231,7 @@ func stoppedTogether(h *history, backlogs []Observation) string {
 
 // advancesOf returns when the committed offset of a backlog's partition was seen to change.
 func advancesOf(h *history, b *Backlog) (at []time.Time) {
-	all := h.commits[partition{b.Topic, b.Partition}]
+	all := h.commits[topicpart.Of(b.Topic, b.Partition)]
 	for i, o := range all {
 		differs := i > 0 && o.Commit.Offset != all[i-1].Commit.Offset
 		if o.Source == SourcePoll || differs { // a poll reports only changes

@@ -8,6 +8,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect/explain/internal/about"
 	"github.com/groupkit/groupkit/inspect/watch"
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 // A warm handover takes three rebalances: the next owner starts to prepare partitions, reports that it is
@@ -106,14 +107,14 @@ func quoteWarmUp(h *history, verdict *finding, m watch.Member, w watch.WarmUp) {
 		verdict.Sure = Likely
 		verdict.addEvidence(now, SourcePoll, memberName(m.MemberRef)+" reported a failing warm-up when it last joined")
 	}
-	first := partition{w.Partitions[0].Topic, w.Partitions[0].Partitions[0]}
+	first := topicpart.Of(w.Partitions[0].Topic, w.Partitions[0].Partitions[0])
 	if since := warmingSince(h, m.ID, first); w.Timeout > 0 && now.Sub(since.At) > w.Timeout.Duration()+warmUpGrace {
 		verdict.Sure = Likely
 		verdict.addEvidence(since.At, since.Source, fmt.Sprintf("%s has been warming up since then, for %s; its WarmUp is %s", memberName(m.MemberRef), about.Duration(now.Sub(since.At)), about.Duration(w.Timeout.Duration())))
 	}
 	for _, tp := range w.Partitions {
 		for _, n := range tp.Partitions {
-			for _, o := range h.partitionEvents[partition{tp.Topic, n}] {
+			for _, o := range h.partitionEvents[topicpart.Of(tp.Topic, n)] {
 				if e := o.Said; e.Member == m.ID && e.Kind == eventHandlerFailed && e.Records == 0 && e.Attempt >= minRepeats {
 					verdict.addEvidence(o.At, SourceMember, describeReport(h, e))
 					if isRecent(h, o.At) {
@@ -127,7 +128,7 @@ func quoteWarmUp(h *history, verdict *finding, m watch.Member, w watch.WarmUp) {
 
 // warmingSince returns the first of the latest observations in which a member prepares a partition.
 // WarmUp.Since would depend on the member's clock, and is unknown until the member rejoins.
-func warmingSince(h *history, id string, p partition) (since Observation) {
+func warmingSince(h *history, id string, p topicpart.ID) (since Observation) {
 	prepares := func(m watch.Member) bool {
 		return m.ID == id && slices.ContainsFunc(m.WarmUps, func(w watch.WarmUp) bool { return contains(w.Partitions, p) })
 	}

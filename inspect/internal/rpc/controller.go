@@ -26,7 +26,7 @@ var (
 // DescribeQuorum. A service may run KRaft and block that request, so no broker may show a sign of KRaft,
 // and the ID must not vary. Brokers that do not respond are ignored.
 func (cluster *Cluster) MetadataController(ctx context.Context, metadata *kmsg.MetadataResponse) (int32, error) {
-	ctx, cancel := Step(ctx, 1)
+	ctx, cancel := Bounded(ctx)
 	defer cancel()
 	if metadata.ControllerID < 0 {
 		return 0, ErrNoController
