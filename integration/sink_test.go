@@ -19,6 +19,7 @@ import (
 
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -118,7 +119,7 @@ func runSink(brokers, topic, group, psql, database string) {
 	}
 	write := func(ctx context.Context, records []*kgo.Record) error {
 		slog.Info("writing")
-		harness.Sleep(ctx, 300*time.Millisecond) // so that a signal can arrive during a write
+		xtime.Sleep(ctx, 300*time.Millisecond) // so that a signal can arrive during a write
 		var rows bytes.Buffer
 		for _, r := range records {
 			fmt.Fprintf(&rows, "%d\t%d\n", r.Partition, r.Offset)
