@@ -319,7 +319,8 @@ func weights(demands []demand, padding float64) []float64 {
 		mean += d.weight / float64(len(demands))
 	}
 	for _, d := range demands {
-		scatter, noise = scatter+square(d.weight-mean), noise+2*d.variance+square(0.03*mean)
+		scatter += square(d.weight - mean)
+		noise += 2 * d.variance
 	}
 	list := make([]float64, len(demands))
 	for n, d := range demands {

@@ -188,7 +188,7 @@ type share struct {
 func (l *loads) share(id string, partitions []assign.TopicPartitions, owners map[string]map[int32]string) (s share) {
 	const minSpare = 0.01 // keeps times finite
 	capacity := l.members[id].capacity
-	var cold, coldBacklog float64
+	var cold float64
 	for _, tp := range partitions {
 		demands := l.topics[tp.Topic]
 		for _, n := range tp.Partitions {
@@ -202,7 +202,7 @@ func (l *loads) share(id string, partitions []assign.TopicPartitions, owners map
 				s.moved += d.weight / capacity
 			}
 			if moves || d.cold {
-				cold, coldBacklog = cold+d.weight/capacity, coldBacklog+d.backlog/capacity
+				cold += d.weight / capacity
 			}
 		}
 	}
@@ -211,11 +211,7 @@ func (l *loads) share(id string, partitions []assign.TopicPartitions, owners map
 	if s.moved > 0 {
 		s.overflow = max(extra-max(l.risk()-s.steady, 0)*l.cold.Seconds, 0)
 	}
-	var lost float64
-	if l.cold != unknownCold { // a mere guess must not keep a backlog where it is
-		lost = min(extra+coldBacklog*(l.cold.Factor-1), l.cold.Price()/l.cold.Factor)
-	}
-	s.clearing = max(s.clearing, (s.backlog+lost)/max(1-s.steady, minSpare))
+	s.clearing = max(s.clearing, s.backlog/max(1-s.steady, minSpare))
 	return s
 }
 

@@ -204,7 +204,7 @@ func (w watch) next(m *memberLoad, l *loads, now, elapsed float64) watch {
 	if w.overloaded++; m.limit == memberbytes.NoLimit || least <= 1 || m.latest <= 1 || m.backlog < 1 {
 		w.overloaded = 0
 	}
-	if w.behind++; m.limit == memberbytes.NoLimit || m.waiting < max(minBacklog, l.cold.Price()/2, catchUpTime*(1-m.utilization)) {
+	if w.behind++; m.limit == memberbytes.NoLimit || m.waiting < max(minBacklog, l.cold.Price()/2) {
 		w.behind = 0
 	}
 	if m.limit == memberbytes.KnownLimit && least > l.risk() {

@@ -21,7 +21,6 @@ type coldStart struct {
 	fell             bool    // the cost has fallen since the move
 	service, records float64 // since the move
 	known            Cold    // from the last cold start
-	current          Cold    // so far, while active
 }
 
 // add takes in the partition's cost per record at an age, and whether that estimate has just dropped.
@@ -44,16 +43,8 @@ func (c *coldStart) add(age, cost, inherited float64, dropped bool) {
 	if c.known.Factor == 0 || c.interrupted && c.known.Factor > minColdFactor {
 		limit = max(limit, unknownColdSeconds)
 	}
-	c.active, c.current = age < minColdSeconds || higher && age < limit, Cold{age, mean / inherited}
+	c.active = age < minColdSeconds || (higher && age < limit)
 	if !c.active && !higher && !c.fell {
 		c.known = measured
 	}
-}
-
-// cold returns the best estimate of a cold start.
-func (c *coldStart) cold() Cold {
-	if c.active && c.current.Factor > minColdFactor && c.current.Seconds >= minColdSeconds && c.current.Price() > c.known.Price() {
-		return c.current
-	}
-	return c.known
 }

@@ -109,7 +109,7 @@ func (p *Partition) measure() (memberbytes.Load, Context) {
 	m := p.meter
 	p.rescale()
 	load := memberbytes.Load{Slots: float64(m.limit.slots), Limit: m.limit.kind}
-	context := Context{Cold: p.start.cold(), Saturated: m.busy > saturation}
+	context := Context{Cold: p.start.known, Saturated: m.busy > saturation}
 	var writes memberbytes.Load
 	var writesSaturated bool
 	if sink := p.sink.Load(); sink != nil {
