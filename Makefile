@@ -89,7 +89,7 @@ simulate: ## members against Kafka's coordinator in virtual time; SEED, WALKS or
 compare: ## members compared with plain kgo loops on slow and half-broken networks; SEED= is the first seed, SEEDS= their number
 	@SEED=$(SEED) SEEDS=$(SEEDS) SUBJECT=$(SUBJECT) PHASE=$(PHASE) EVENTS=$(EVENTS) REQUESTS=$(REQUESTS) RESULTS=$(RESULTS) simulate/compare.sh
 
-compare-balance: ## AutoBalance compared with the default assignor on random workloads (4 minutes); SEED= is the first seed, SEEDS= their number
+compare-balance: ## AutoBalance compared with the default assignor and a control on random workloads (6 minutes); SEED= is the first seed, SEEDS= their number
 	GOGC=400 go test $(TAGS) -count=1 -v -timeout 2h -run TestRandomWorkloadsWithRealMembers ./member/internal/autobalance -seed $(or $(SEED),1) -seeds $(or $(SEEDS),50)
 
 # The latest release.
