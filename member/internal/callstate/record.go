@@ -62,7 +62,8 @@ func (l Loan) Records() []*kgo.Record {
 // values but is canceled with ctx. Hooks such as kotel's give records a context that is never canceled, and
 // tracing code does its work under that context.
 func Lend(ctx context.Context, records []*kgo.Record) Loan {
-	loan, headers, contexts := make(Loan, len(records)), 0, 0
+	loan := make(Loan, len(records))
+	var headers, contexts int
 	for i, r := range records {
 		loan[i] = *r
 		if len(r.Headers) == 0 {

@@ -13,7 +13,7 @@ var errTransacted = errors.New("transact.Run commits a record with its transacti
 
 // An ack implements callstate.Ack.
 type ack struct {
-	work   *work
+	work   *pendingWork
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 	urgent <-chan struct{}
@@ -36,7 +36,7 @@ func newAck(ctx context.Context, c *call) callstate.Ack {
 	c.deferTiming(scope)
 	a := &ack{work: newExplicitWork(c, deferred, scope), urgent: alreadyClosed}
 
-	p := c.lane.of
+	p := c.executor.partition
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if c.returned.Load() { // meanwhile, so the run may be over

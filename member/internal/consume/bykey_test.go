@@ -24,7 +24,7 @@ func handleByKey(t *testing.T, random *rand.Rand) {
 	p.keys = newKeyScheduler(p.partition, &Options{MaxAhead: ahead})
 	var records []*kgo.Record
 	handled := make([]bool, end)
-	var busy []*lane
+	var busy []*executor
 	oldest := func() (at int64) {
 		for at < end && handled[at] {
 			at++
@@ -44,16 +44,16 @@ func handleByKey(t *testing.T, random *rand.Rand) {
 				added++
 			}
 			p.push(polled)
-		case 1, 2: // a lane takes a record
-			l := p.keys.take(nil)
-			if l == nil {
+		case 1, 2: // an executor takes a record
+			ex := p.keys.take(nil)
+			if ex == nil {
 				continue
 			}
-			busy = append(busy, l)
-			if e, _ := l.checkStall(time.Now(), time.Hour, time.Time{}); e.Kind != "" {
+			busy = append(busy, ex)
+			if e, _ := ex.checkStall(time.Now(), time.Hour, time.Time{}); e.Kind != "" {
 				t.Fatalf("got %v for a record that was just taken, want no stall", e.Err)
 			}
-			r := l.waitingLocked()[0]
+			r := ex.waitingLocked()[0]
 			if at := oldest(); r.Offset >= at+int64(ahead) {
 				t.Fatalf("got offset %d while %d is unhandled, want fewer than %d ahead", r.Offset, at, ahead)
 			}
@@ -67,20 +67,20 @@ func handleByKey(t *testing.T, random *rand.Rand) {
 				continue
 			}
 			i := random.IntN(len(busy))
-			l := busy[i]
+			ex := busy[i]
 			busy = append(busy[:i], busy[i+1:]...)
 			if random.IntN(4) > 0 {
-				handled[l.waitingLocked()[0].Offset] = true
-				l.chain.Handle(l.number + 1)
+				handled[ex.waitingLocked()[0].Offset] = true
+				ex.chain.Handle(ex.number + 1)
 			}
-			l.unclaim()
-			p.keys.rest(l)
+			ex.unclaim()
+			p.keys.rest(ex)
 		}
 		if position := p.Offsets().Position; oldest() > 0 && position.Offset != oldest() {
 			t.Fatalf("got position %d, want %d", position.Offset, oldest())
 		}
 	}
-	if l := p.keys.take(nil); l != nil || p.bytes() != 0 || !p.ledger.IsEmpty() {
-		t.Errorf("got lane %v, %d bytes and %d records after the last record, want none", l, p.bytes(), p.ledger.Numbers().Len())
+	if ex := p.keys.take(nil); ex != nil || p.bytes() != 0 || !p.ledger.IsEmpty() {
+		t.Errorf("got executor %v, %d bytes and %d records after the last record, want none", ex, p.bytes(), p.ledger.Numbers().Len())
 	}
 }

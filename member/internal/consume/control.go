@@ -3,9 +3,6 @@ package consume
 import (
 	"errors"
 	"fmt"
-	"time"
-
-	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // ErrNotAssigned is member.ErrNotAssigned.
@@ -50,7 +47,8 @@ func (co *Consumer) setPausedAll(on bool) (changed bool) {
 	co.pausedAll = on
 	for _, p := range co.partitions {
 		p.mu.Lock()
-		if p.gate.setPausedAll(on); on {
+		p.gate.setPausedAll(on)
+		if on {
 			p.askToStopLocked()
 		} else {
 			p.resumeStallTimerLocked()
@@ -59,22 +57,6 @@ func (co *Consumer) setPausedAll(on bool) (changed bool) {
 		p.mu.Unlock()
 	}
 	return true
-}
-
-// resumeStallTimerLocked keeps a pause from counting as a stall. A call in flight was never paused, and the
-// timer of a backoff starts only when that ends.
-func (p *partition) resumeStallTimerLocked() {
-	if now := time.Now(); p.call == nil && p.progress.Before(now) {
-		p.progress = now
-	}
-}
-
-func (p *partition) askToStopLocked() {
-	for l := range p.lanesLocked() {
-		if l.call != nil {
-			l.call.askToStop()
-		}
-	}
 }
 
 // Resume implements member.Member.Resume.
@@ -139,36 +121,4 @@ func (co *Consumer) seek(p *partition, offset int64) (moved bool) {
 		co.cfg.Commits.Notify()
 	}
 	return moved
-}
-
-// moveTo repositions the partition, and drops its queue. It returns false if the partition is being revoked.
-func (p *partition) moveTo(offset int64) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.phase != open {
-		return false
-	}
-	p.dropLocked(errMoved)
-	p.seeks.seek(offset)
-	p.fetch.MoveTo(offset, p.gate.stopped != nil)
-	p.offsets.seek(offset)
-	p.gate.setOutOfRange(nil)
-	for l := range p.lanesLocked() {
-		if l.call != nil {
-			l.call.Forced.Store(true)
-			l.call.askToStop()
-		}
-	}
-	p.notify()
-	return true
-}
-
-// wasMoved reports whether Seek has dropped the lane's records.
-func (l *lane) wasMoved() bool { return xsync.Closed(l.moving()) }
-
-// moving returns a channel that is closed once Seek has dropped the lane's records.
-func (l *lane) moving() <-chan struct{} {
-	l.of.mu.Lock()
-	defer l.of.mu.Unlock()
-	return l.of.seeks.since(l.taken)
 }

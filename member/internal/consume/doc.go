@@ -2,16 +2,16 @@
 //
 // # A record's path
 //
-//		fetch ─────────► queue ───────► call ─────────────────► completion ────────► commit
-//		fetch.Fetcher    recordQueue    lane ─► task ─► call    completion.Ledger    commit.Committer
+//		fetch ─────────► queue ───────► call ─────────────────────► completion ────────► commit
+//		fetch.Fetcher    recordQueue    executor ─► task ─► call    completion.Ledger    commit.Committer
 //
 //	 1. The fetcher passes polled records to their partition, which queues them (partition_fetch.go).
-//	 2. The partition's worker moves the records of one call to the ledger, and a lane claims them (worker.go).
-//	    With ByKey, a keyScheduler does so for each record, with several lanes.
+//	 2. The partition's worker moves the records of one call to the ledger, and an executor claims them (worker.go).
+//	    With ByKey, a keyScheduler does so for each record, with several executors.
 //	 3. A task calls the handler until the records are handled, or have used up their attempts (task.go). They
 //	    are then skipped, dead-lettered or moved to a retry topic, or something stops (task_failure.go).
-//	 4. The call reports its result to the ledger. Each acknowledgement and write is a work, which holds back its
-//	    records until it has succeeded (work.go). If it fails, they return to step 2.
+//	 4. The call reports its result to the ledger. Each acknowledgement and write is a pendingWork, which holds back its
+//	    records until it has succeeded (pending_work.go). If it fails, they return to step 2.
 //	 5. The ledger yields the position, and the committer reads it (partition_commit.go).
 //
 // With an [OpenFunc], package lifecycle wraps step 2 in open ─► Start … Close. The path sees only a binding.

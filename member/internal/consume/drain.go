@@ -109,7 +109,7 @@ func (co *Consumer) abandon(p *partition, since time.Time) (errs []error) {
 		if len(calls) > 0 {
 			c := calls[i]
 			p.mu.Lock()
-			if c.lane.call == c { // otherwise its records may be reused
+			if c.executor.call == c { // otherwise its records may be reused
 				e.Offset, e.Records = c.remaining()
 			}
 			p.mu.Unlock()
@@ -123,81 +123,4 @@ func (co *Consumer) abandon(p *partition, since time.Time) (errs []error) {
 		errs = append(errs, e.Err)
 	}
 	return errs
-}
-
-// close begins to drain the partition. It may be called repeatedly.
-func (p *partition) close() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.closeLocked()
-}
-
-func (p *partition) closeLocked() {
-	p.drain.close()
-	p.cancelStartLocked(ErrRevoked)
-	for l := range p.lanesLocked() {
-		if l.call != nil && !l.isOwedLocked() {
-			l.call.askToStop()
-		}
-	}
-	p.pending.hurryLocked()
-	p.notify()
-}
-
-// expire ends the calls in flight and their pending work, and lets no other begin. It reports whether handled
-// records were waiting for such work.
-func (p *partition) expire(cause error) (pending bool) {
-	p.mu.Lock()
-	pending = p.pending.factsLocked().Err != nil
-	p.drain.expire()
-	p.pending.abortLocked(cause)
-	p.pending.expired = true
-	p.mu.Unlock()
-	p.notify()
-	p.cancelCalls(cause)
-	return pending
-}
-
-// isOwedLocked reports whether the partition is closing, and the lane's records are to be handled
-// nevertheless. For the lane that starts the others of ByKey, those are any that are ready.
-func (l *lane) isOwedLocked() bool {
-	switch p := l.of; {
-	case !p.drain.closing || !p.mayHandleLocked():
-		return false
-	case p.keys == nil:
-		return p.drain.lastBatch
-	case l == &p.lane:
-		ready := p.ledger.Ready()
-		if ready == nil {
-			return false
-		}
-		number, _ := ready.Next()
-		return p.keys.isGapLocked(number)
-	default:
-		return l.chain != nil && p.keys.isGapLocked(l.number)
-	}
-}
-
-func (l *lane) isOwed() bool {
-	l.of.mu.Lock()
-	defer l.of.mu.Unlock()
-	return l.isOwedLocked()
-}
-
-// stopFilling notes that the lane's records get no further call while the partition closes.
-func (l *lane) stopFilling() {
-	p := l.of
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.drain.stopFilling()
-	if p.drain.closing && l != &p.lane {
-		p.keys.failed = min(p.keys.failed, l.number)
-	}
-}
-
-// drainState returns whether the partition is closing, and whether any lane of ByKey has a record.
-func (p *partition) drainState() (closing, busy bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.drain.closing, p.keys != nil && len(p.keys.idle) < len(p.keys.lanes)
 }

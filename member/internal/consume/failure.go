@@ -39,8 +39,8 @@ const (
 type failure struct {
 	Failure
 	span   *monitor.Span
-	single bool  // the function of Each failed on the first record
-	work   *work // that failed, or nil if the handler did
+	single bool         // the function of Each failed on the first record
+	work   *pendingWork // that failed, or nil if the handler did
 }
 
 func (f *failure) event(kind events.Kind, attempt int, err error) events.Event {

@@ -134,7 +134,7 @@ func (d drivenPartition) StartFrom(ctx context.Context, offset int64) {
 	d.SetStarting(nil)
 }
 
-func (d drivenPartition) Work() { d.run.work(d.p) }
+func (d drivenPartition) Work() { d.run.handleInOrder(d.p) }
 
 func (d drivenPartition) Unbind() { d.Bind(lifecycle.Binding{}) }
 

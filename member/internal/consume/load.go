@@ -5,7 +5,6 @@ import (
 
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/member/internal/blocked"
-	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/commit"
 	"github.com/groupkit/groupkit/member/internal/meter"
 )
@@ -21,30 +20,6 @@ func LoadNote(of commit.Partition, sizing memberbytes.Sizing) string {
 
 // InheritLoad implements commit.Config.Stored.
 func InheritLoad(p commit.Partition, metadata string) { p.(*partition).meter.Inherit(metadata) }
-
-// meterArrivalsLocked passes the partition's totals to its meter.
-func (p *partition) meterArrivalsLocked(now time.Time) {
-	if p.meter != nil {
-		p.meter.Arrived(now, meter.Arrivals{End: p.fetch.End(), Polled: p.polled, Kept: p.kept})
-	}
-}
-
-// endTiming is called when the handler has returned err.
-func (c *call) endTiming(err error) {
-	result := meter.Result{Handled: len(c.Records), Single: c.Single.Load()}
-	if err != nil || c.yielded {
-		result.Handled = c.result.Handled
-	}
-	result.Failed, result.Interrupted = err != nil, err != nil && c.Interrupted.Load()
-	c.timing.End(time.Now(), result)
-}
-
-// deferTiming is called when the handler defers the records of scope.
-func (c *call) deferTiming(scope callstate.Scope) {
-	if c.timing != nil {
-		c.timing.Defer(time.Now(), meter.Result{Handled: scope.To, Single: scope.Single}, c.Sink.Load())
-	}
-}
 
 // A loadState tracks whether a partition is meter.Held, and whether its stored note says so.
 type loadState struct {
@@ -85,8 +60,8 @@ func updateLoadStates(parts []*partition, concurrency int) {
 	stalled := 0
 	for _, p := range parts {
 		p.mu.Lock()
-		for l := range p.lanesLocked() {
-			hasSlot := l.call != nil && !l.call.slotReleased.Load()
+		for ex := range p.executorsLocked() {
+			hasSlot := ex.call != nil && !ex.call.slotReleased.Load()
 			if hasSlot && p.loadState.blocker == blocked.ByStall {
 				stalled++
 			}

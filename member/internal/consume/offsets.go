@@ -47,7 +47,9 @@ func (o *offsetTracker) pass(from int64, position kgo.EpochOffset) {
 
 // startAt sets the position of a partition whose start offset is now known.
 func (o *offsetTracker) startAt(position kgo.EpochOffset) {
-	o.position, o.start, o.unresolved = position, position.Offset, nil
+	o.position = position
+	o.start = position.Offset
+	o.unresolved = nil
 }
 
 // setTopicID ignores a zero ID.

@@ -1,7 +1,10 @@
 package consume
 
 import (
+	"iter"
+	"slices"
 	"sync"
+	"time"
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/buffer"
@@ -16,7 +19,7 @@ import (
 
 type topicPartition = kgox.TopicPartition
 
-type chain = completion.Chain[*work]
+type chain = completion.Chain[*pendingWork]
 
 // A phase is a partition's stage between its assignment and its release.
 type phase int
@@ -30,7 +33,7 @@ const (
 // A partition is one period of ownership. If the member gets the same partition again, that is a new value.
 type partition struct {
 	id topicPartition
-	lane
+	executor
 
 	retries   *retry.Topic            // nil unless this is a retry topic
 	arrivals  retry.Arrivals          // with retries; used only by the poll loop
@@ -55,7 +58,7 @@ type partition struct {
 
 	// These parts have no lock of their own, and change only through their methods.
 	queue   recordQueue
-	ledger  completion.Ledger[*work]
+	ledger  completion.Ledger[*pendingWork]
 	pending pendingState
 	sizer   callSizer
 	keys    *keyScheduler // nil without ByKey
@@ -76,7 +79,7 @@ func newPartition(id topicPartition, memory buffer.Account) *partition {
 		id: id, wake: make(chan struct{}, 1), over: make(chan struct{}),
 		queue: recordQueue{memory: memory}, fetch: fetch.NewCursor(), offsets: newOffsetTracker(), drain: newDrainStatus(), seeks: newSeekState(),
 	}
-	p.lane.of = p
+	p.executor.partition = p
 	p.pending.of = p
 	return p
 }
@@ -141,9 +144,131 @@ func (p *partition) setPhase(to phase, cause error) {
 	p.dropLocked(cause)
 	p.pending.abortLocked(cause)
 	p.endBindingLocked(cause)
-	for l := range p.lanesLocked() {
-		if l.call != nil {
-			l.call.end(cause)
+	for ex := range p.executorsLocked() {
+		if ex.call != nil {
+			ex.call.end(cause)
 		}
 	}
+}
+
+// executorsLocked returns all executors of the partition.
+func (p *partition) executorsLocked() iter.Seq[*executor] {
+	return func(yield func(*executor) bool) {
+		if !yield(&p.executor) || p.keys == nil {
+			return
+		}
+		for _, ex := range p.keys.executors {
+			if !yield(ex) {
+				return
+			}
+		}
+	}
+}
+
+// appendExecutors appends the executors of the partition.
+func (p *partition) appendExecutors(to []*executor) []*executor {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.AppendSeq(to, p.executorsLocked())
+}
+
+// inFlight returns the calls in flight.
+func (p *partition) inFlight() (calls []*call) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for ex := range p.executorsLocked() {
+		if ex.call != nil {
+			calls = append(calls, ex.call)
+		}
+	}
+	return calls
+}
+
+// cancelCalls cancels the calls in flight and their pending work, and ends the binding.
+func (p *partition) cancelCalls(cause error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.endBindingLocked(cause)
+	for ex := range p.executorsLocked() {
+		if ex.call != nil {
+			ex.call.end(cause)
+		}
+	}
+	p.pending.abortLocked(cause)
+}
+
+// interrupt asks the calls in flight to stop soon, unless closing the partition has decided that.
+func (p *partition) interrupt() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.cancelStartLocked(lifecycle.ErrShutDown)
+	p.pending.hurryLocked()
+	for ex := range p.executorsLocked() {
+		if ex.call != nil && !p.drain.closing {
+			ex.call.askToStop()
+		}
+	}
+}
+
+// resumeStallTimerLocked keeps a pause from counting as a stall. A call in flight was never paused, and the
+// timer of a backoff starts only when that ends.
+func (p *partition) resumeStallTimerLocked() {
+	if now := time.Now(); p.call == nil && p.progress.Before(now) {
+		p.progress = now
+	}
+}
+
+func (p *partition) askToStopLocked() {
+	for ex := range p.executorsLocked() {
+		if ex.call != nil {
+			ex.call.askToStop()
+		}
+	}
+}
+
+// close begins to drain the partition. It may be called repeatedly.
+func (p *partition) close() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.closeLocked()
+}
+
+func (p *partition) closeLocked() {
+	p.drain.close()
+	p.cancelStartLocked(ErrRevoked)
+	for ex := range p.executorsLocked() {
+		if ex.call != nil && !ex.isOwedLocked() {
+			ex.call.askToStop()
+		}
+	}
+	p.pending.hurryLocked()
+	p.notify()
+}
+
+// expire ends the calls in flight and their pending work, and lets no other begin. It reports whether handled
+// records were waiting for such work.
+func (p *partition) expire(cause error) (pending bool) {
+	p.mu.Lock()
+	pending = p.pending.factsLocked().Err != nil
+	p.drain.expire()
+	p.pending.abortLocked(cause)
+	p.pending.expired = true
+	p.mu.Unlock()
+	p.notify()
+	p.cancelCalls(cause)
+	return pending
+}
+
+// drainState returns whether the partition is closing, and whether any executor of ByKey has a record.
+func (p *partition) drainState() (closing, busy bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.drain.closing, p.keys != nil && len(p.keys.idle) < len(p.keys.executors)
+}
+
+// worker returns the partition's latest worker, or nil.
+func (p *partition) worker() *worker {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.last
 }

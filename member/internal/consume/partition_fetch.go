@@ -2,6 +2,7 @@ package consume
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -10,6 +11,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/buffer"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/fetch"
+	"github.com/groupkit/groupkit/member/internal/meter"
 	"github.com/groupkit/groupkit/member/internal/retry"
 	"github.com/groupkit/groupkit/member/internal/start"
 )
@@ -68,4 +70,11 @@ func (p *partition) reportGapLocked(g start.Gap, stop bool) events.Event {
 		p.notify()
 	}
 	return e
+}
+
+// meterArrivalsLocked passes the partition's totals to its meter.
+func (p *partition) meterArrivalsLocked(now time.Time) {
+	if p.meter != nil {
+		p.meter.Arrived(now, meter.Arrivals{End: p.fetch.End(), Polled: p.polled, Kept: p.kept})
+	}
 }

@@ -38,7 +38,9 @@ func (p *partition) add(polled kgo.FetchPartition, from *buffer.Response) (pause
 	blocked := p.isBlockedLocked()
 	if room := p.queue.memory.Room(); bytes > room && !from.MayOvershoot(blocked) {
 		if keep, size := buffer.PrefixOver(records, room); keep < len(records) {
-			records, bytes, next = records[:keep], size, completion.After(records[keep-1])
+			records = records[:keep]
+			bytes = size
+			next = completion.After(records[keep-1])
 			p.fetch.Trim(next)
 		}
 	}
@@ -102,7 +104,7 @@ func (p *partition) dropLocked(cause error) {
 // hasRecordsLocked reports whether a polled record is unfinished.
 func (p *partition) hasRecordsLocked() bool { return !p.queue.isEmpty() || !p.ledger.IsEmpty() }
 
-// awaitsRecordsLocked reports whether the partition's own lane has nothing to handle.
+// awaitsRecordsLocked reports whether the partition's own executor has nothing to handle.
 func (p *partition) awaitsRecordsLocked() bool {
 	return p.queue.isEmpty() && p.chain == nil && p.ledger.Ready() == nil
 }
@@ -114,7 +116,7 @@ func (p *partition) hasNext(limits batching) bool {
 	return p.nextLocked(limits) > 0
 }
 
-// claimNext gives the partition's own lane the records for its next call, and returns their number.
+// claimNext gives the partition's own executor the records for its next call, and returns their number.
 func (p *partition) claimNext(limits batching) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -231,8 +233,8 @@ func (p *partition) untilDue() (due <-chan time.Time, over func()) {
 
 // positionLocked returns the position, including the progress of calls in flight.
 func (p *partition) positionLocked() kgo.EpochOffset {
-	for l := range p.lanesLocked() {
-		if c := l.call; c != nil {
+	for ex := range p.executorsLocked() {
+		if c := ex.call; c != nil {
 			c.markLocked()
 		}
 	}
@@ -259,4 +261,26 @@ func (p *partition) advanceLocked() {
 // resumeLocked ends a pause of fetching if there is room again, and reports whether it did.
 func (p *partition) resumeLocked() bool {
 	return p.fetch.IsPaused() && p.gate.stopped == nil && p.queue.memory.MayResume(p.isBlockedLocked(), len(p.queue.batches) <= 1 && p.keys == nil) && p.fetch.SetPaused(false)
+}
+
+// moveTo repositions the partition, and drops its queue. It returns false if the partition is being revoked.
+func (p *partition) moveTo(offset int64) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.phase != open {
+		return false
+	}
+	p.dropLocked(errMoved)
+	p.seeks.seek(offset)
+	p.fetch.MoveTo(offset, p.gate.stopped != nil)
+	p.offsets.seek(offset)
+	p.gate.setOutOfRange(nil)
+	for ex := range p.executorsLocked() {
+		if ex.call != nil {
+			ex.call.Forced.Store(true)
+			ex.call.askToStop()
+		}
+	}
+	p.notify()
+	return true
 }

@@ -94,14 +94,14 @@ func (s *pendingState) abortLocked(cause error) {
 	s.ctx = nil
 	s.hurryLocked()
 	for c := range s.of.ledger.Chains() {
-		if w := firstPending(c, (*work).isExplicit); w != nil {
+		if w := firstPending(c, (*pendingWork).isExplicit); w != nil {
 			w.abortLocked(cause)
 		}
 	}
 }
 
 // firstPending returns the oldest pending work of a chain that matches, or nil.
-func firstPending(c *chain, matches func(*work) bool) *work {
+func firstPending(c *chain, matches func(*pendingWork) bool) *pendingWork {
 	for h := c.FirstHold(); h.IsPending(); h = h.Next() {
 		if matches(h.Work) {
 			return h.Work

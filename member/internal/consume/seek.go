@@ -11,7 +11,9 @@ func newSeekState() seekState { return seekState{moved: make(chan struct{})} }
 
 func (s *seekState) seek(offset int64) {
 	close(s.moved)
-	s.count, s.offset, s.moved = s.count+1, offset, make(chan struct{})
+	s.count++
+	s.offset = offset
+	s.moved = make(chan struct{})
 }
 
 // since returns a channel that is closed once there have been more than count seeks.

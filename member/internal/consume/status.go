@@ -45,39 +45,6 @@ func (co *Consumer) fetchFacts(p *partition, running bool) blocked.Facts {
 	return f
 }
 
-func (p *partition) status(facts blocked.Facts, limits blocked.Limits) Status {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	v := p.judgeLocked(time.Now(), facts, limits)
-	s := Status{
-		Topic: p.id.Topic, Partition: p.id.Partition, Committed: p.offsets.committed.Offset, HighWatermark: p.fetch.End(),
-		Position: p.positionLocked().Offset, Stopped: p.gate.err(), Paused: p.gate.isPaused(),
-		Blocked: v.Blocker, BlockedSince: v.Since, Err: v.Err, FetchErr: facts.FetchErr,
-	}
-	s.Stalled = v.Unready && v.Blocker != blocked.ByStop && !(v.Reported && v.Blocker == blocked.ByFetch) // these have their own fields
-	for l := range p.lanesLocked() {
-		if c := l.call; c != nil {
-			if s.Since.IsZero() || c.began.Before(s.Since) {
-				s.Since = c.began
-			}
-		}
-	}
-	s.Queued = p.queue.count() + p.ledger.Unfinished()
-	s.Ahead = p.ledger.Ahead()
-	s.HeldUp = p.keys != nil && p.keys.heldUpLocked() != nil
-	if p.meter != nil {
-		s.Rate, s.Demand = p.meter.Demand()
-	}
-	from := p.handledUpToLocked()
-	if from < 0 && p.watched.estimate != nil {
-		from = *p.watched.estimate
-	}
-	if from >= 0 {
-		s.Lag = max(0, s.HighWatermark-from)
-	}
-	return s
-}
-
 // Starting reports whether the member is unready because its handler, open function or Start has yet to succeed,
 // and their error, if any.
 func (co *Consumer) Starting() (unready bool, err error) {

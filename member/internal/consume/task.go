@@ -12,14 +12,14 @@ import (
 	"github.com/groupkit/groupkit/member/internal/monitor"
 )
 
-// A task takes consecutive records of a lane through their attempts, until they are handled, or disposed of
-// as in task_failure.go. Only the lane's goroutine uses it.
+// A task takes consecutive records of an executor through their attempts, until they are handled, or disposed of
+// as in task_failure.go. Only the executor's goroutine uses it.
 type task struct {
-	run     *Run
-	lane    *lane
-	from    int64         // the ledger's number of the first record
-	records []*kgo.Record // those that are left
-	span    *monitor.Span
+	run      *Run
+	executor *executor
+	from     int64         // the ledger's number of the first record
+	records  []*kgo.Record // those that are left
+	span     *monitor.Span
 
 	isolated     bool           // its calls last until their work has settled, so that a failure is these records' own
 	batch        *batchDecision // for the failed batch that the record came from, or nil
@@ -35,7 +35,7 @@ type failureCount struct {
 
 // part returns a task for the first n records.
 func (t *task) part(n int) *task {
-	return &task{run: t.run, lane: t.lane, from: t.from, records: t.records[:n], isolated: t.isolated}
+	return &task{run: t.run, executor: t.executor, from: t.from, records: t.records[:n], isolated: t.isolated}
 }
 
 // pass continues after the first n records.
@@ -76,7 +76,7 @@ func (t *task) newSpan() *monitor.Span {
 	if t.run.cfg.Monitors == nil {
 		return nil
 	}
-	p := t.lane.of
+	p := t.executor.partition
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return t.run.cfg.Monitors.NewSpan(p.sizer.each)
@@ -102,7 +102,7 @@ func (t *task) attemptAll() bool {
 
 // emit emits an event for the task's partition.
 func (t *task) emit(e events.Event) {
-	e.Topic, e.Partition = t.lane.of.id.Topic, t.lane.of.id.Partition
+	e.Topic, e.Partition = t.executor.partition.id.Topic, t.executor.partition.id.Partition
 	t.run.consumer.emit(e)
 }
 
@@ -117,7 +117,7 @@ type attemptResult struct {
 	located bool // a wrapped Each failed at one record, and the wrapper finished none
 	culprit int  // that record's index among the remaining ones
 
-	failed   *work            // the source of err, or nil if user code returned it
+	failed   *pendingWork     // the source of err, or nil if user code returned it
 	monitors *monitor.Pending // the report of its call, or nil
 	dropped  error            // a failed write that was left to user code
 }
@@ -167,16 +167,16 @@ func (t *task) warnOfDroppedOutput(result attemptResult) {
 
 // beginCall takes a slot and starts a call for the leading records, or returns nil if none may start.
 func (t *task) beginCall(records []*kgo.Record, kind callKind) *call {
-	r, l := t.run, t.lane
-	if !l.takeSlot(r) {
+	r, ex := t.run, t.executor
+	if !ex.takeSlot(r) {
 		return nil
 	}
 	c := &call{
 		Call: callstate.Call{Records: records, Stateful: r.open != nil, Panicked: r.cfg.Panicked},
-		kind: kind, run: r, lane: l, from: t.from, before: t.failureCount, isolated: t.isolated || kind == onFailureCall,
+		kind: kind, run: r, executor: ex, from: t.from, before: t.failureCount, isolated: t.isolated || kind == onFailureCall,
 	}
 	current, suspended := r.cfg.Session.Lease()
-	if suspended != nil || !l.begin(c, current) {
+	if suspended != nil || !ex.begin(c, current) {
 		r.slots.give()
 		return nil
 	}
@@ -196,8 +196,8 @@ func (t *task) beginCall(records []*kgo.Record, kind callKind) *call {
 // fail counts a failed call, and then waits for the next attempt or decides what becomes of the records. Its
 // result is that of process.
 func (t *task) fail(result attemptResult) bool {
-	t.run.consumer.probation.fail(t.lane.of.id, result.err)
-	moved := t.lane.wasMoved()
+	t.run.consumer.probation.fail(t.executor.partition.id, result.err)
+	moved := t.executor.wasMoved()
 	if result.located && len(t.records) > 1 && !result.blameless && !moved {
 		return t.split(result)
 	}
@@ -231,7 +231,7 @@ func (t *task) fail(result attemptResult) bool {
 }
 
 func (t *task) newFailure(result attemptResult) *failure {
-	id := t.lane.of.id
+	id := t.executor.partition.id
 	return &failure{
 		Failure: Failure{Topic: id.Topic, Partition: id.Partition, Records: t.records, Attempts: t.attempts, Err: result.err},
 		span:    t.span, single: result.single, work: result.failed,
@@ -267,24 +267,24 @@ func (t *task) split(result attemptResult) bool {
 // backOff waits before the next attempt, and returns false if there is to be none. The wait is not a stall.
 func (t *task) backOff(f *failure) bool {
 	if f.work == nil || f.work.kind != unownedOutput { // which has a diagnosis of its own
-		t.lane.noteRetry(t.from, f)
+		t.executor.noteRetry(t.from, f)
 	}
 	number := f.Attempts
 	if t.run.cfg.DefaultBackoff {
 		number = max(number, t.failures)
 	}
 	delay := t.run.cfg.Backoff(number)
-	t.lane.countFrom(time.Now().Add(delay))
+	t.executor.countFrom(time.Now().Add(delay))
 	return t.sleep(delay)
 }
 
-// sleep waits for d, and returns false if the lane no longer needs its records; see wait.
+// sleep waits for d, and returns false if the executor no longer needs its records; see wait.
 func (t *task) sleep(d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
-	if wait(t.run, t.lane, timer.C) {
+	if wait(t.run, t.executor, timer.C) {
 		return true
 	}
-	t.lane.stopFilling()
+	t.executor.stopFilling()
 	return false
 }

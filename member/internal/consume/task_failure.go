@@ -15,7 +15,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/retry"
 )
 
-// What a lane is waiting for, as the watchdog and the progress rule report it.
+// What an executor is waiting for, as the watchdog and the progress rule report it.
 var (
 	errRetryPending      = errors.New("still waiting for the brokers to acknowledge a write to a retry topic")
 	errDeadLetterPending = errors.New("still waiting for the brokers to acknowledge a write to the dead-letter topic")
@@ -38,8 +38,8 @@ func (t *task) decide(f *failure) (ok bool) {
 		}
 	}
 	if decision == undecided {
-		if t.lane.isOwed() { // the next owner decides, so that a graceful shutdown does not fail
-			t.lane.stopFilling()
+		if t.executor.isOwed() { // the next owner decides, so that a graceful shutdown does not fail
+			t.executor.stopFilling()
 			return false
 		}
 		decision, ok = t.askOnFailure(f)
@@ -75,7 +75,7 @@ func (t *task) apply(decision Decision, f *failure) bool {
 	case StopPartition:
 		f.decided(monitor.Stopped)
 		err := t.public(f)
-		t.run.consumer.stopPartition(t.lane.of, err)
+		t.run.consumer.stopPartition(t.executor.partition, err)
 		t.emit(f.event(events.PartitionStopped, 0, err))
 	default:
 		f.decided(monitor.Stopped)
@@ -94,7 +94,7 @@ func (t *task) public(f *failure) error {
 // dispose continues after a single failed record.
 func (t *task) dispose(f *failure, outcome monitor.Outcome, kind events.Kind) {
 	f.decided(outcome)
-	t.run.consumer.complete(t.lane.of, func() { t.lane.chain.Dispose(t.from) })
+	t.run.consumer.complete(t.executor.partition, func() { t.executor.chain.Dispose(t.from) })
 	t.pass(1)
 	t.emit(f.event(kind, 0, f.Err))
 }
@@ -136,11 +136,11 @@ func (t *task) askOnFailure(f *failure) (decision Decision, ok bool) {
 	result := c.settle(nil)
 	t.warnOfDroppedOutput(result)
 	if decision != Skip { // only a skipped record depends on the unowned output of OnFailure
-		t.run.consumer.complete(t.lane.of, func() { c.chain.Withdraw(t.from) })
+		t.run.consumer.complete(t.executor.partition, func() { c.chain.Withdraw(t.from) })
 	}
 	if result.failed == nil {
 		superseded := decision == Skip && result.interrupted // by an earlier failure, which canceled its output
-		return decision, !superseded && !t.lane.wasMoved()
+		return decision, !superseded && !t.executor.wasMoved()
 	}
 	// OnFailure may have tried to save the records itself.
 	mustWrite := decision == DeadLetter && result.failed.kind == explicitOutput
@@ -149,7 +149,7 @@ func (t *task) askOnFailure(f *failure) (decision Decision, ok bool) {
 		f.Err = errors.Join(f.Err, result.err)
 		t.emit(f.event(events.HandlerFailed, f.Attempts, f.Err))
 	}
-	return decision, c.Err() == nil && !t.lane.wasMoved()
+	return decision, c.Err() == nil && !t.executor.wasMoved()
 }
 
 // hasRetryTopic reports whether one of the failed records goes to a retry topic.
@@ -166,8 +166,8 @@ func (t *task) hasRetryTopic(f *failure) bool {
 // writeRetry writes one failed record to its retry topic. If that fails, written is false and f.Err says
 // why. ok is false if the partition was revoked or the run ended first.
 func (t *task) writeRetry(f *failure) (written, ok bool) {
-	defer t.lane.setUnwritten(nil)
-	t.lane.setUnwritten(errRetryPending)
+	defer t.executor.setUnwritten(nil)
+	t.executor.setUnwritten(errRetryPending)
 	topic, _ := t.run.cfg.Retry.Next(f.Records[0])
 	for attempt := 1; ; attempt++ {
 		if err := t.run.cfg.Writer.Problem(topic.Name); err != nil { // trying anyway would block the partition for minutes
@@ -179,7 +179,7 @@ func (t *task) writeRetry(f *failure) (written, ok bool) {
 			return err == nil, err == nil
 		}
 
-		t.lane.setUnwritten(fmt.Errorf("%w by topic %q; %s: %w", errRetryPending, topic.Name, retry.Advice(err), err))
+		t.executor.setUnwritten(fmt.Errorf("%w by topic %q; %s: %w", errRetryPending, topic.Name, retry.Advice(err), err))
 		err = fmt.Errorf("%w by retry topic %q; %s: %w", retry.ErrRetryTopic, topic.Name, retry.Advice(err), err)
 		t.emit(f.event(events.HandlerFailed, attempt, err))
 		if attempt >= t.run.cfg.WriteAttempts || retry.IsInvalidRecord(err) {
@@ -196,8 +196,8 @@ func (t *task) writeRetry(f *failure) (written, ok bool) {
 // calls OnFailure with a new failure. It returns the last decision and failure; DeadLetter means that the
 // records are written. ok is false if the partition was revoked or the run ended first.
 func (t *task) writeDeadLetters(original *failure) (_ Decision, f *failure, ok bool) {
-	defer t.lane.setUnwritten(nil)
-	t.lane.setUnwritten(errDeadLetterPending)
+	defer t.executor.setUnwritten(nil)
+	t.executor.setUnwritten(errDeadLetterPending)
 	topic, attempt := t.run.cfg.Retry.DeadLetterTopic, 0
 	for {
 		f = new(*original)
@@ -214,7 +214,7 @@ func (t *task) writeDeadLetters(original *failure) (_ Decision, f *failure, ok b
 				return DeadLetter, f, err == nil
 			}
 
-			t.lane.setUnwritten(fmt.Errorf("%w by topic %q; %s: %w", errDeadLetterPending, topic, retry.Advice(err), err))
+			t.executor.setUnwritten(fmt.Errorf("%w by topic %q; %s: %w", errDeadLetterPending, topic, retry.Advice(err), err))
 			err = fmt.Errorf("%w by topic %q; %s: %w", retry.ErrDeadLetter, topic, retry.Advice(err), err)
 			t.emit(f.event(events.HandlerFailed, attempt, err))
 			if f.Attempts == t.run.cfg.WriteAttempts || retry.IsInvalidRecord(err) {
@@ -236,7 +236,7 @@ func (t *task) write(f *failure, write func(context.Context, retry.Write) error)
 	}
 	defer c.finish()
 	return write(&callstate.Untracked{Context: c}, retry.Write{
-		Source: t.lane.of.id, Cause: f.Err,
+		Source: t.executor.partition.id, Cause: f.Err,
 		Records: func(ctx context.Context) []*kgo.Record {
 			_, loan := f.span.Lend(ctx, f.Records)
 			return loan.Records()

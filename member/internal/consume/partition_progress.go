@@ -43,8 +43,11 @@ func (p *partition) judgeLocked(now time.Time, f blocked.Facts, limits blocked.L
 		w.commitFailure = blocked.Setback{}
 	}
 	f.Active = f.Active && p.phase == open
-	f.Paused, f.Stopped, f.Stage = p.gate.isPaused(), p.gate.err(), w.stage
-	f.Next, f.End, f.Queued = p.fetch.Next(), p.fetch.End(), p.hasRecordsLocked()
+	f.Paused = p.gate.isPaused()
+	f.Stopped = p.gate.err()
+	f.Stage = w.stage
+	f.Next, f.End = p.fetch.Next(), p.fetch.End()
+	f.Queued = p.hasRecordsLocked()
 	f.Handler, f.Commit = w.failure.Setback, w.commitFailure
 	f.LastFailure = w.failure.last
 	f.Pending = p.pending.factsLocked()
@@ -56,27 +59,27 @@ func (p *partition) judgeLocked(now time.Time, f blocked.Facts, limits blocked.L
 			f.Startup.At = slices.MaxFunc([]time.Time{p.progress, s.Progress}, time.Time.Compare)
 		}
 	}
-	for l := range p.lanesLocked() {
-		if l.waitsForPendingLocked() {
+	for ex := range p.executorsLocked() {
+		if ex.waitsForPendingLocked() {
 			continue
 		}
-		if l.stalled != nil && f.Stalled.Err == nil {
-			f.Stalled, f.StallWrite = blocked.Setback{Err: l.stalled, At: l.progress}, !errors.Is(l.stalled, ErrStalled)
+		if ex.stalled != nil && f.Stalled.Err == nil {
+			f.Stalled, f.StallWrite = blocked.Setback{Err: ex.stalled, At: ex.progress}, !errors.Is(ex.stalled, ErrStalled)
 		}
-		if c := l.call; c != nil && (f.Call.Began.IsZero() || c.began.Before(f.Call.Began)) {
+		if c := ex.call; c != nil && (f.Call.Began.IsZero() || c.began.Before(f.Call.Began)) {
 			f.Call = blocked.Call{Began: c.began, Reports: c.Reports()}
-		} else if l.waits == errPredecessor {
-			f.Call = blocked.Call{Began: l.progress}
+		} else if ex.waits == errPredecessor {
+			f.Call = blocked.Call{Began: ex.progress}
 		}
-		if c := l.call; c != nil && l.chain == w.failure.chain && c.Beats.Load() > 0 {
+		if c := ex.call; c != nil && ex.chain == w.failure.chain && c.Beats.Load() > 0 {
 			f.RetryAdvances = true
 		}
 		switch {
-		case l.unwritten == nil:
-		case !isInFlight(l.unwritten):
-			f.Refused = l.unwritten
-		case f.Write.Err == nil || l.progress.Before(f.Write.At):
-			f.Write = blocked.Setback{Err: l.unwritten, At: l.progress} // which does not change during a write
+		case ex.unwritten == nil:
+		case !isInFlight(ex.unwritten):
+			f.Refused = ex.unwritten
+		case f.Write.Err == nil || ex.progress.Before(f.Write.At):
+			f.Write = blocked.Setback{Err: ex.unwritten, At: ex.progress} // which does not change during a write
 		}
 	}
 	v := w.Judge(now, f, limits)
@@ -86,8 +89,8 @@ func (p *partition) judgeLocked(now time.Time, f blocked.Facts, limits blocked.L
 	return v
 }
 
-// isInFlight reports whether a lane's write is only waiting for its first response. After a
-// rejection the lane's error wraps one of these.
+// isInFlight reports whether an executor's write is only waiting for its first response. After a
+// rejection the executor's error wraps one of these.
 func isInFlight(unwritten error) bool {
 	return unwritten == errUnacknowledged || unwritten == errDeadLetterPending || unwritten == errRetryPending
 }
@@ -104,23 +107,6 @@ func (p *partition) handledUpToLocked() int64 {
 		return p.queue.oldest().records[0].Offset
 	}
 	return p.fetch.Next()
-}
-
-// noteRetry records that the lane is about to retry the records of a failure.
-func (l *lane) noteRetry(number int64, f *failure) {
-	p := l.of
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	offset, known := f.Records[0].Offset, &p.watched.failure
-	if !p.isFailingLocked() || offset < known.offset {
-		*known = handlerFailure{Setback: blocked.Setback{At: time.Now()}, offset: offset, chain: l.chain, number: number}
-	}
-	known.last = time.Now()
-	if offset == known.offset {
-		known.single = f.single
-		known.late = f.work != nil
-		known.Err = fmt.Errorf("the handler fails at offset %d: %w", offset, f.Err)
-	}
 }
 
 // isFailingLocked reports whether the record of the last noted failure is still unhandled.
@@ -154,4 +140,72 @@ func (p *partition) setStage(stage blocked.Stage) {
 		p.watched.stage = stage
 		p.notify() // see drivenPartition.AwaitLease
 	}
+}
+
+func (p *partition) status(facts blocked.Facts, limits blocked.Limits) Status {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	v := p.judgeLocked(time.Now(), facts, limits)
+	s := Status{
+		Topic: p.id.Topic, Partition: p.id.Partition, Committed: p.offsets.committed.Offset, HighWatermark: p.fetch.End(),
+		Position: p.positionLocked().Offset, Stopped: p.gate.err(), Paused: p.gate.isPaused(),
+		Blocked: v.Blocker, BlockedSince: v.Since, Err: v.Err, FetchErr: facts.FetchErr,
+	}
+	s.Stalled = v.Unready && v.Blocker != blocked.ByStop && !(v.Reported && v.Blocker == blocked.ByFetch) // these have their own fields
+	for ex := range p.executorsLocked() {
+		if c := ex.call; c != nil {
+			if s.Since.IsZero() || c.began.Before(s.Since) {
+				s.Since = c.began
+			}
+		}
+	}
+	s.Queued = p.queue.count() + p.ledger.Unfinished()
+	s.Ahead = p.ledger.Ahead()
+	s.HeldUp = p.keys != nil && p.keys.heldUpLocked() != nil
+	if p.meter != nil {
+		s.Rate, s.Demand = p.meter.Demand()
+	}
+	from := p.handledUpToLocked()
+	if from < 0 && p.watched.estimate != nil {
+		from = *p.watched.estimate
+	}
+	if from >= 0 {
+		s.Lag = max(0, s.HighWatermark-from)
+	}
+	return s
+}
+
+// handlerStallState returns the state of a partition whose handler has stalled.
+func (p *partition) handlerStallState() stallState {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.gate.evicted > 0 {
+		return stallHanging
+	}
+	return stallReturned
+}
+
+// isEvicted reports whether the watchdog has evicted all calls in flight.
+func (p *partition) isEvicted() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.gate.evicted == 0 {
+		return false
+	}
+	for ex := range p.executorsLocked() {
+		if ex.call != nil && !ex.call.evicted {
+			return false
+		}
+	}
+	return true
+}
+
+// stalledLocked returns why an executor of the partition stalls, or nil.
+func (p *partition) stalledLocked() error {
+	for ex := range p.executorsLocked() {
+		if ex.stalled != nil {
+			return ex.stalled
+		}
+	}
+	return nil
 }

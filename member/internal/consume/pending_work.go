@@ -25,14 +25,14 @@ const (
 	unownedOutput                  // with the member's client and another context, while the call ran
 )
 
-// A work is an acknowledgement, or some writes, that a call's records wait for. The partition's lock guards it.
-type work struct {
+// A pendingWork is an acknowledgement, or some writes, that a call's records wait for. The partition's lock guards it.
+type pendingWork struct {
 	kind    workKind
 	scope   callstate.Scope
 	aborted bool // it ended through no fault of its own
 	call    *call
-	hold    *completion.Hold[*work] // nil if it holds back nothing
-	report  *report                 // nil if nobody needs one, or once it is sent
+	hold    *completion.Hold[*pendingWork] // nil if it holds back nothing
+	report  *report                        // nil if nobody needs one, or once it is sent
 
 	ack *ack // only of deferred work
 
@@ -58,8 +58,8 @@ func (r report) send() {
 }
 
 // newExplicitWork returns work that monitors and membertest wait for. beginLocked must follow.
-func newExplicitWork(c *call, kind workKind, scope callstate.Scope) *work {
-	w := &work{kind: kind, call: c}
+func newExplicitWork(c *call, kind workKind, scope callstate.Scope) *pendingWork {
+	w := &pendingWork{kind: kind, call: c}
 	if c.span != nil || c.Observer != nil {
 		w.report = &report{monitors: c.span.Defer(&c.Call)}
 	}
@@ -70,7 +70,7 @@ func newExplicitWork(c *call, kind workKind, scope callstate.Scope) *work {
 }
 
 // beginLocked holds back the records of a scope. Explicit work is canceled at once if it is not needed.
-func (w *work) beginLocked(scope callstate.Scope) {
+func (w *pendingWork) beginLocked(scope callstate.Scope) {
 	c := w.call
 	w.scope = scope
 	if w.isExplicit() && c.returned.Load() {
@@ -86,10 +86,10 @@ func (w *work) beginLocked(scope callstate.Scope) {
 	}
 }
 
-func (w *work) isExplicit() bool { return w.kind == deferred || w.kind == explicitOutput }
+func (w *pendingWork) isExplicit() bool { return w.kind == deferred || w.kind == explicitOutput }
 
 // isAwaited reports whether the call lasts until the work has settled.
-func (w *work) isAwaited() bool {
+func (w *pendingWork) isAwaited() bool {
 	switch w.kind {
 	case clientOutput:
 		return true
@@ -99,10 +99,10 @@ func (w *work) isAwaited() bool {
 	return w.call.Stateful || w.call.isolated
 }
 
-func (w *work) partition() *partition { return w.call.lane.of }
+func (w *pendingWork) partition() *partition { return w.call.executor.partition }
 
 // succeedLocked ends pending work.
-func (w *work) succeedLocked() {
+func (w *pendingWork) succeedLocked() {
 	if !w.hold.IsPending() {
 		return
 	}
@@ -112,8 +112,8 @@ func (w *work) succeedLocked() {
 	w.partition().pending.settledLocked(w.call.chain)
 }
 
-// failLocked has the records of pending work redelivered. The lane that does so calls takeFailureLocked.
-func (w *work) failLocked(err error) {
+// failLocked has the records of pending work redelivered. The executor that does so calls takeFailureLocked.
+func (w *pendingWork) failLocked(err error) {
 	if !w.hold.IsPending() {
 		return
 	}
@@ -135,7 +135,7 @@ func (w *work) failLocked(err error) {
 }
 
 // abortLocked is like failLocked, but the redelivery needs no attempt and no backoff.
-func (w *work) abortLocked(cause error) {
+func (w *pendingWork) abortLocked(cause error) {
 	if w.hold.IsPending() {
 		w.aborted = true
 		w.failLocked(cause)
@@ -143,7 +143,7 @@ func (w *work) abortLocked(cause error) {
 }
 
 // Cancel implements completion.Work.
-func (w *work) Cancel(cause error) {
+func (w *pendingWork) Cancel(cause error) {
 	if w.hold != nil && w.hold.Err != nil {
 		cause = w.hold.Err
 	}
@@ -156,7 +156,7 @@ func (w *work) Cancel(cause error) {
 	}
 }
 
-func (w *work) reportLocked(outcome monitor.Outcome, err error) {
+func (w *pendingWork) reportLocked(outcome monitor.Outcome, err error) {
 	if w.report == nil {
 		return
 	}
@@ -167,7 +167,7 @@ func (w *work) reportLocked(outcome monitor.Outcome, err error) {
 }
 
 // takeFailureLocked withdraws the records of failed work, and returns the failure as the result of its call.
-func (w *work) takeFailureLocked() attemptResult {
+func (w *pendingWork) takeFailureLocked() attemptResult {
 	// If the handler failed on some of the work's records, the error may be theirs.
 	narrowed := w.isExplicit() && w.hold.To < w.call.from+int64(w.scope.To)
 	if w.kind == unownedOutput {
@@ -186,13 +186,13 @@ func (w *work) takeFailureLocked() attemptResult {
 }
 
 // event returns the event for failed work that this run does not retry.
-func (w *work) event() events.Event {
+func (w *pendingWork) event() events.Event {
 	id, first := w.partition().id, w.call.Records[w.hold.From-w.call.from]
 	return events.Event{Kind: events.HandlerFailed, Topic: id.Topic, Partition: id.Partition, Offset: first.Offset, Records: w.hold.Len(), Err: w.hold.Err}
 }
 
 // written records the result of one produced record.
-func (w *work) written(err error) {
+func (w *pendingWork) written(err error) {
 	c := w.call
 	c.run.consumer.complete(w.partition(), func() {
 		c.countWritesLocked(w, -1)
@@ -214,7 +214,7 @@ func (w *work) written(err error) {
 // isLeftToHandlerLocked reports whether the handler's result stands although a write has just failed. kgo
 // reports that failure through ProduceSync or the promise, so a handler that still runs may deal with it.
 // Unowned output is redelivered once before that is assumed.
-func (w *work) isLeftToHandlerLocked() bool {
+func (w *pendingWork) isLeftToHandlerLocked() bool {
 	c := w.call
 	functionReturned := c.Single.Load() && c.Steps() > w.step
 	if w.kind == explicitOutput || c.returned.Load() || functionReturned {
@@ -228,7 +228,7 @@ func (w *work) isLeftToHandlerLocked() bool {
 
 // beginWrites starts explicit output of n records, and returns the context to write them under. The error
 // is completion.ErrRedelivered if the redelivery of their input will write them, in order.
-func (w *work) beginWrites(scope callstate.Scope, n int) (context.Context, error) {
+func (w *pendingWork) beginWrites(scope callstate.Scope, n int) (context.Context, error) {
 	c, p := w.call, w.partition()
 	p.mu.Lock()
 	defer p.mu.Unlock()
