@@ -61,24 +61,22 @@ func Example_autoscaling() {
 		AutoBalance: true, // measures the load
 		Concurrency: 2,    // without a limit, the capacity may be unknown
 	})
-	mustProduce(m, kgo.StringRecord("1 apple"))
+	shutDown := inBackground(func(ctx context.Context) error {
+		return m.RunUntil(ctx, member.Each(func(context.Context, *kgo.Record) error { return nil }))
+	})
+	defer shutDown()
+	awaitReady(m)
 
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	go func() {
-		defer cancel()
-		for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
-			if scale, ok := m.Scale(); ok { // only the group leader has an estimate
-				fmt.Println("replicas:", scale.Needed)
-				return // a real program keeps exporting it
-			}
-		}
-	}()
-	err := m.RunUntil(ctx, member.Each(func(context.Context, *kgo.Record) error { return nil }))
-	fmt.Println("done:", err)
+	// A real program does this whenever its metrics are scraped. Only the group leader has an estimate,
+	// and only after it has measured the load for 2 minutes. Until then, export nothing rather than 0.
+	if scale, ok := m.Scale(); ok {
+		fmt.Println("replicas:", scale.Needed)
+	} else {
+		fmt.Println("no estimate yet: keep the replica count")
+	}
 
 	// Output:
-	// replicas: 1
-	// done: <nil>
+	// no estimate yet: keep the replica count
 }
 
 // A cache stands in for a partition's state, which takes long to load.
