@@ -3,8 +3,10 @@
 package simulate
 
 import (
+	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/groupkit/groupkit/member"
 )
 
 // checkIdle stops the faults and, once the group is live, the producer. Then the leader must not change, no
@@ -23,6 +27,10 @@ func (w *randomRun) checkIdle(stopProducing func()) {
 	w.checkLiveness()
 	if wait := metadataMaxAge - time.Since(w.grown); wait > 0 { // a new partition may still cause a rebalance
 		w.watch(wait)
+		stopped = time.Now()
+		w.checkLiveness()
+	}
+	if w.awaitRefusals() {
 		stopped = time.Now()
 		w.checkLiveness()
 	}
@@ -145,4 +153,22 @@ func (w *randomRun) describeGroup() (lines string) {
 		lines += fmt.Sprintf("\n\t%s, epoch %d of %d: assigned %v, target %v", m.ClientID, m.MemberEpoch, g.Epoch, partitions(m.Assignment), partitions(m.TargetAssignment))
 	}
 	return lines
+}
+
+// awaitRefusals waits until no member refuses a partition, and reports whether one did. The end of a refusal
+// may trigger a rebalance. One lasts 5 minutes longer than all earlier ones of that partition together.
+func (w *randomRun) awaitRefusals() (waited bool) {
+	refuses := func(p *runProcess) bool {
+		return p.member != nil && errors.Is(p.member.Health().Err, member.ErrStalled)
+	}
+	deadline := time.Now().Add(time.Since(w.t.began) + 6*time.Minute)
+	for slices.ContainsFunc(w.processes, refuses) {
+		if time.Now().After(deadline) {
+			w.t.Errorf("a member still refuses a partition, want every refusal to expire")
+			break
+		}
+		waited = true
+		w.watch(10 * time.Second)
+	}
+	return waited
 }
