@@ -112,7 +112,8 @@ func (cfg *Config) check() error {
 // kgo.ConsumeExcludeTopics to exclude that topic.
 func (cfg *Config) consumesDeadLetters() (by string, consumes bool) {
 	patterns := cfg.hasOption("ConsumeRegex")
-	if cfg.DeadLetterTopic == "" || patterns && cfg.hasOption("ConsumeExcludeTopics") {
+	excluded := patterns && cfg.hasOption("ConsumeExcludeTopics")
+	if cfg.DeadLetterTopic == "" || excluded {
 		return "", false
 	}
 	for _, topic := range cfg.Topics {

@@ -98,7 +98,8 @@ func (e *Election) Leaders(ctx context.Context) iter.Seq[Leader] {
 		for first := true; ctx.Err() == nil && !xsync.Closed(e.election.Closing()); first = false {
 			leader, changed := e.leader()
 			if first || leader.Fence != last.Fence || !bytes.Equal(leader.Payload, last.Payload) {
-				last, leader.Payload = leader, slices.Clone(leader.Payload) // the loop body may modify it
+				last = leader
+				leader.Payload = slices.Clone(leader.Payload) // the loop body may modify it
 				if !yield(leader) {
 					return
 				}

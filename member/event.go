@@ -310,7 +310,9 @@ type Event struct {
 
 // newEmitter returns an emitter that delivers to the user's logger and OnEvent, either of which may be nil.
 func newEmitter(cfg events.Config, onEvent func(Event)) *events.Emitter {
-	cfg.Logger, cfg.Panicked, cfg.ErrAttrs = orDiscard(cfg.Logger), panicked, errAttrs
+	cfg.Logger = orDiscard(cfg.Logger)
+	cfg.Panicked = panicked
+	cfg.ErrAttrs = errAttrs
 	if onEvent != nil {
 		cfg.OnEvent = func(e events.Event) { onEvent(newEvent(e)) }
 	}

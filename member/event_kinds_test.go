@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// Who adds a kind of event or cause adds it to plugin/prom too, whose counters begin at 0 so that
+// A new kind of event or cause must be added to plugin/prom too, whose counters begin at 0 so that
 // alerts see the first one.
 func TestMetricsKnowEachKind(t *testing.T) {
 	series, err := os.ReadFile("../plugin/prom/zero.go")

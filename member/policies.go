@@ -31,7 +31,9 @@ func (cfg *Config) orderKey() func(*kgo.Record) ([]byte, bool) {
 	var mu sync.Mutex
 	var logged xsync.Throttle // every record may cause a panic
 	return func(record *kgo.Record) (_ []byte, ok bool) {
-		topic, partition, offset := record.Topic, record.Partition, record.Offset
+		topic := record.Topic
+		partition := record.Partition
+		offset := record.Offset
 		defer func() {
 			p := recover()
 			if p == nil {

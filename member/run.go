@@ -263,7 +263,8 @@ func (m *Member) beginClose(releaseInstance bool) {
 	if m.closed {
 		return
 	}
-	m.closed, m.releaseInstance = true, m.releaseInstance || releaseInstance
+	m.closed = true
+	m.releaseInstance = m.releaseInstance || releaseInstance
 	go m.shutDown(m.consumer.Close())
 }
 
@@ -285,7 +286,8 @@ func (m *Member) shutDown(awaitRun func()) {
 	timeout := m.budget.ForFlush()
 	defer m.cancelClient()
 	defer time.AfterFunc(timeout, m.cancelClient).Stop()
-	if m.flush(timeout); joining {
+	m.flush(timeout)
+	if joining {
 		m.cancelClient() // or Close would wait for the JoinGroup response
 	}
 	m.client.Close()

@@ -39,7 +39,8 @@ func New(cfg Config) (*Member, error) {
 	if err := kgox.Check(); err != nil {
 		return nil, err
 	}
-	problems, unmeasured := cfg.check(), cfg.unmeasuredAssignor()
+	problems := cfg.check()
+	unmeasured := cfg.unmeasuredAssignor()
 	cfg = cfg.withDefaults()
 	if cfg.GroupProtocol == ClassicProtocol {
 		problems = errors.Join(problems, cfg.HooksConfig.check())
@@ -53,7 +54,8 @@ func New(cfg Config) (*Member, error) {
 	bypasses := &commit.BypassWatch{Group: cfg.Group, Logger: cfg.Logger}
 	m.wireMembership(bypasses, unmeasured)
 
-	hooks, strays := new(consume.Hooks), new(commit.StrayWatch)
+	hooks := new(consume.Hooks)
+	strays := new(commit.StrayWatch)
 	opts := m.clientOptions(hooks, strays, bypasses)
 	if err := kgo.ValidateOpts(opts...); err != nil {
 		return nil, fmt.Errorf("cannot create the client for group %q: %w", cfg.Group, err)
@@ -112,14 +114,17 @@ func (m *Member) wireMembership(bypasses *commit.BypassWatch, unmeasured assign.
 				Failing: func() map[kgox.TopicPartition]bool { return m.consumer.Failing() },
 				Rejoin:  func(reason string) { m.group.Rejoin(reason) },
 			})
-			owner.WarmUps, owner.WarmUpTimeout = m.warmUps.Report, cfg.WarmUp
+			owner.WarmUps = m.warmUps.Report
+			owner.WarmUpTimeout = cfg.WarmUp
 			owner.Unstarted = func() memberbytes.Partitions { return m.consumer.Unstarted() }
 		}
 		if cfg.AutoBalance {
 			m.observeOnly.Store(cfg.ObserveOnly)
 			m.scaler.Concurrency = cfg.Concurrency
-			owner.AutoBalance, owner.Scaler = autobalance.New(cfg.CommitInterval), &m.scaler
-			owner.ObserveOnly, owner.Unmeasured = m.observeOnly.Load, unmeasured
+			owner.AutoBalance = autobalance.New(cfg.CommitInterval)
+			owner.Scaler = &m.scaler
+			owner.ObserveOnly = m.observeOnly.Load
+			owner.Unmeasured = unmeasured
 			m.meter = meter.New(meter.Config{Concurrency: cfg.Concurrency, MaxBatch: cfg.MaxBatch, Keyed: cfg.Order == ByKey}, time.Now())
 		}
 		m.group = cfg.newGroup(m.events, owner)
@@ -170,7 +175,8 @@ func (m *Member) clientOptions(hooks *consume.Hooks, strays *commit.StrayWatch, 
 
 // wireConsumer creates the components that need the client, and starts their goroutines.
 func (m *Member) wireConsumer(client *kgo.Client, hooks *consume.Hooks, strays *commit.StrayWatch, bypasses *commit.BypassWatch) error {
-	cfg, settings := &m.cfg, kgox.SettingsOf(client)
+	cfg := &m.cfg
+	settings := kgox.SettingsOf(client)
 	drainTimeout, err := cfg.drainTimeout(settings.Rebalance)
 	if err != nil {
 		return err
@@ -253,7 +259,8 @@ func (m *Member) assigned(added map[string][]int32) {
 func (m *Member) revoked(partitions map[string][]int32) {
 	emptied, uncommitted := m.consumer.Revoke(partitions)
 	drained := emptied && m.handover != nil && m.handover.Emptied()
-	if m.released(uncommitted); drained {
+	m.released(uncommitted)
+	if drained {
 		m.session.HoldRejoin()
 	}
 }
@@ -262,7 +269,7 @@ func (m *Member) revoked(partitions map[string][]int32) {
 func (m *Member) released(uncommitted error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.closed && m.fatal == nil { // otherwise Run has said why the member lost its partitions
+	if m.closed && m.fatal == nil { // otherwise Run has reported why the member lost its partitions
 		m.uncommitted = cmp.Or(m.uncommitted, uncommitted)
 	}
 }

@@ -126,7 +126,8 @@ func (k *Kafka) Records(topic string) []*kgo.Record {
 				k.t.Fatalf("cannot read topic %q: %v", topic, err)
 			}
 			fetches.EachRecord(func(r *kgo.Record) {
-				if next = r.Offset + 1; !r.Attrs.IsControl() {
+				next = r.Offset + 1
+				if !r.Attrs.IsControl() {
 					all = append(all, r)
 				}
 			})

@@ -68,7 +68,8 @@ func (c *Candidate) Adopt(v memberbytes.Verdict) Step {
 		c.answered = max(c.answered, v.Number)
 		return Rejoin
 	}
-	c.answered, c.holds = v.Number, true
+	c.answered = v.Number
+	c.holds = true
 	return Begin
 }
 
@@ -93,7 +94,7 @@ func (c *Candidate) Holds() bool { return c.holds }
 func (c *Candidate) WonLast() bool { return c.ID != "" && c.last.Leader == c.ID }
 
 // Release records that a term has ended and its work has returned. It reports whether the group has to
-// be told.
+// be notified.
 func (c *Candidate) Release(number int64) bool {
 	if !c.holds || c.last.Number != number {
 		return false

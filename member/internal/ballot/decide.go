@@ -51,7 +51,8 @@ func Decide(members []Voter, now time.Time) memberbytes.Verdict {
 	// Numbers are times, so that they keep increasing after the last member has left.
 	next := max(last.Number+1, now.UnixMilli())
 
-	held, clean := memberbytes.Ballot{}, last.Leader == "" && last.Clean
+	clean := last.Leader == "" && last.Clean
+	var held memberbytes.Ballot
 	var holder *Voter
 	claims := 0
 	for i := range members {
@@ -80,21 +81,17 @@ func Decide(members []Voter, now time.Time) memberbytes.Verdict {
 	if holder != nil {
 		v := memberbytes.Verdict{Ballot: held, Priority: holder.Priority, Payload: holder.Payload, Yields: !holder.Candidate || claims > 1}
 		for _, other := range members {
-			v.Yields = v.Yields || other.Candidate && other.TakesOver && other.Priority > holder.Priority
+			preempts := other.Candidate && other.TakesOver && other.Priority > holder.Priority
+			v.Yields = v.Yields || preempts
 		}
-		if !v.Yields && !(holder.Holds && holder.Last == held) {
+		knowsTerm := holder.Holds && holder.Last == held
+		if !v.Yields && !knowsTerm {
 			v.Number = next
 		}
 		return v
 	}
 
-	var best *Voter
-	for i := range members {
-		m := &members[i]
-		if m.Candidate && (best == nil || m.Priority > best.Priority || m.Priority == best.Priority && best.ID == last.Leader) {
-			best = m
-		}
-	}
+	best := bestCandidate(members, last.Leader)
 	if best == nil {
 		return memberbytes.Verdict{Ballot: memberbytes.Ballot{Number: last.Number, Clean: clean}}
 	}
@@ -102,4 +99,21 @@ func Decide(members []Voter, now time.Time) memberbytes.Verdict {
 		Ballot:   memberbytes.Ballot{Number: next, Leader: best.ID, Clean: clean},
 		Priority: best.Priority, Payload: best.Payload,
 	}
+}
+
+// bestCandidate returns the first candidate with the highest priority, or nil. The previous leader loses a tie.
+func bestCandidate(members []Voter, previousLeader string) *Voter {
+	var best *Voter
+	for i := range members {
+		m := &members[i]
+		if !m.Candidate {
+			continue
+		}
+		outranks := best == nil || m.Priority > best.Priority
+		winsTie := best != nil && m.Priority == best.Priority && best.ID == previousLeader
+		if outranks || winsTie {
+			best = m
+		}
+	}
+	return best
 }

@@ -55,7 +55,8 @@ func (g *Group) autoBalance(t *term, s kgox.Settings) {
 // checkLoad triggers a rebalance if the policy finds that it would help. With ObserveOnly it only reports
 // that, and sets proposed to the time.
 func (g *Group) checkLoad(t *term, s kgox.Settings, proposed *time.Time) error {
-	policy, r := g.cfg.Owner.AutoBalance, g.lastAdopted()
+	policy := g.cfg.Owner.AutoBalance
+	r := g.lastAdopted()
 	g.mu.Lock()
 	pending := g.trigger.recompute
 	g.mu.Unlock()
@@ -76,7 +77,10 @@ func (g *Group) checkLoad(t *term, s kgox.Settings, proposed *time.Time) error {
 		t.Emit(events.Event{Kind: events.HotPartition, Topic: p.Topic, Partition: p.Partition,
 			Reason: "records arrive faster than its owner can handle them; spread the keys, speed up the handler, or use ByKey"})
 	}
-	if proposal == nil || g.cfg.Owner.ObserveOnly() && time.Since(*proposed) < proposalInterval {
+	if proposal == nil {
+		return nil
+	}
+	if g.cfg.Owner.ObserveOnly() && time.Since(*proposed) < proposalInterval {
 		return nil
 	}
 	// The rebalance itself may have used Owner.Unmeasured.
@@ -90,15 +94,17 @@ func (g *Group) checkLoad(t *term, s kgox.Settings, proposed *time.Time) error {
 		return err
 	}
 	e := events.Event{Kind: events.LoadRebalance, Reason: run.Decision.Reason, Loads: run.Decision.Changes, Subject: run.Busiest, Moves: run.Moves}
-	if g.cfg.Owner.ObserveOnly() { // the policy is not told, or it would rest after a rebalance that never happens
-		e.Kind, e.Reason, *proposed = events.LoadProposal, "nothing moves, because ObserveOnly is set: "+e.Reason, time.Now()
+	if g.cfg.Owner.ObserveOnly() { // without Decide, which would start a cooldown for a rebalance that never happens
+		e.Kind = events.LoadProposal
+		e.Reason = "nothing moves, because ObserveOnly is set: " + e.Reason
+		*proposed = time.Now()
 		t.Emit(e)
 		return nil
 	}
 	policy.Decide(run.Decision)
 	t.Emit(e)
 	g.mu.Lock()
-	g.trigger.forLoad = true
+	g.trigger.uncounted = true
 	g.mu.Unlock()
 	g.replanForLoad(e.Reason)
 	return nil

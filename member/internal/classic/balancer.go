@@ -42,7 +42,9 @@ func (b *balancer) JoinGroupMetadata(topics []string, current map[string][]int32
 	owned := groupmeta.List(current)
 
 	g.mu.Lock()
-	g.conversion.joinedWith, g.conversion.joinedIn, g.sentTraits = owned, generation, g.traits
+	g.conversion.joinedWith = owned
+	g.conversion.joinedIn = generation
+	g.sentTraits = g.traits
 	userData := g.traits
 	switch {
 	case b.protocol.Cooperative:
@@ -132,7 +134,8 @@ func (g *Group) elected(protocol groupmeta.Protocol) *planner.Rebalance {
 		Unrevoked: !protocol.Cooperative && !g.membership.eager, // a leader that has just joined cannot know
 	}
 	if owner := g.cfg.Owner; owner != nil && owner.AutoBalance != nil && owner.ObserveOnly() {
-		if in.Unmeasured = true; owner.Unmeasured != nil && owner.Unmeasured.Name() == protocol.Name {
+		in.Unmeasured = true
+		if owner.Unmeasured != nil && owner.Unmeasured.Name() == protocol.Name {
 			in.Protocol.Assignor = owner.Unmeasured
 		}
 	}

@@ -93,7 +93,9 @@ func (g *Group) noteConversionLocked(s syncResult) {
 // A conversion in either direction keeps what members are assigned, not what they own
 // (ConsumerGroup.fromClassicGroup, ClassicGroup.fromConsumerGroup). The next owner then does not wait.
 func (g *Group) watchRevocationLocked(s syncResult, owned []assign.TopicPartitions) {
-	had, join, settings := g.conversion.joinedWith, g.conversion.joins, g.settings
+	had := g.conversion.joinedWith
+	join := g.conversion.joins
+	settings := g.settings
 	if g.cfg.Owner == nil || g.client == nil || g.ctx.Err() != nil || !s.protocol.Cooperative || groupmeta.Subset(had, owned) {
 		return
 	}
@@ -158,9 +160,11 @@ func (g *Group) probeOnce(s kgox.Settings, probe int) bool {
 	_, is, err := request.ProbeGroup(ctx, g.channel.Load().Coordinator(channel.Normal))
 
 	g.mu.Lock()
-	was, stale := g.events.ServerSide(), probe != g.conversion.probe
+	was := g.events.ServerSide()
+	stale := probe != g.conversion.probe
 	if !stale && is {
-		g.conversion.unled, g.conversion.otherClients = true, false
+		g.conversion.unled = true
+		g.conversion.otherClients = false
 		g.conversion.serverSide = true
 	}
 	g.mu.Unlock()
@@ -200,12 +204,16 @@ func (g *Group) ensureLeader(foreign bool) {
 	if g.ctx.Err() != nil {
 		return
 	}
-	s, probe := g.settings, g.conversion.probe
+	s := g.settings
+	probe := g.conversion.probe
 	g.background.Go(func() {
 		ctx, cancel := context.WithTimeout(g.ctx, s.Session)
 		defer cancel()
 		coordinator, serverSide, err := request.ProbeGroup(ctx, g.channel.Load().Coordinator(channel.Normal))
-		if err != nil || serverSide || !foreign && supportsSkipAssignment(ctx, g.channel.Load(), coordinator) {
+		if err != nil || serverSide {
+			return
+		}
+		if !foreign && supportsSkipAssignment(ctx, g.channel.Load(), coordinator) {
 			return
 		}
 		g.mu.Lock()
@@ -242,7 +250,10 @@ func supportsSkipAssignment(ctx context.Context, ch *channel.Channel, broker cha
 // takes over before that ends returns partitions that other members may still own.
 func (g *Group) dropLeftovers(assigned map[string][]int32) bool {
 	g.mu.Lock()
-	client, s, had, trusted := g.client, g.settings, g.conversion.joinedWith, g.membership.trusted
+	client := g.client
+	s := g.settings
+	had := g.conversion.joinedWith
+	trusted := g.membership.trusted
 	accept := g.cfg.Owner == nil || g.leading != nil || g.conversion.otherClients || g.conversion.drops >= maxDrops
 	g.mu.Unlock()
 	if client == nil || accept || groupmeta.Subset(groupmeta.List(assigned), had) {

@@ -145,10 +145,13 @@ func New(cfg Config) *Group {
 	}
 
 	plan := cfg.Planner
-	plan.Events, plan.Panicked, plan.WeightsName = cfg.Events, cfg.Panicked, "Weights"
+	plan.Events = cfg.Events
+	plan.Panicked = cfg.Panicked
+	plan.WeightsName = "Weights"
 	if plan.Weights == nil && cfg.ReplanOnLoad.Every > 0 {
 		plan.Weights, plan.WeightsName = g.lagWeights, "the request for the group's lag"
-		if g.lag = new(replan.Lag); cfg.Owner != nil {
+		g.lag = new(replan.Lag)
+		if cfg.Owner != nil {
 			g.lag.RetryDelay = cfg.Owner.RetryDelay
 		}
 	}
@@ -197,8 +200,10 @@ func (g *Group) Attach(client *kgo.Client) error {
 	g.client, g.settings = client, s
 	g.events.Attach(s, client.GroupMetadata)
 	g.stopReminderLocked()
-	pending, rebalance := g.terms.pending, g.trigger.atAttach
-	g.terms.pending, g.trigger.atAttach = nil, false
+	pending := g.terms.pending
+	rebalance := g.trigger.atAttach
+	g.terms.pending = nil
+	g.trigger.atAttach = false
 	if g.membership.joined {
 		g.joinedLocked()
 	}
@@ -286,7 +291,8 @@ func (g *Group) retire(cause error) *term {
 // SetTraits replaces the encoded traits. If now is true it triggers a rebalance to send them.
 func (g *Group) SetTraits(encoded []byte, now bool) {
 	g.mu.Lock()
-	if g.traits = encoded; now {
+	g.traits = encoded
+	if now {
 		g.trigger.addReason("traits changed")
 	}
 	g.mu.Unlock()

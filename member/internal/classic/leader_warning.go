@@ -43,7 +43,9 @@ func (g *Group) scheduleLeaderCheckLocked(s syncResult, led bool) {
 // nothing, because the end of the rebalance schedules the next check.
 func (g *Group) checkLeader() {
 	g.mu.Lock()
-	c, client, s := &g.leaderCheck, g.client, g.settings
+	c := &g.leaderCheck
+	client := g.client
+	s := g.settings
 	c.scheduled = false
 	due := c.doubtful && client != nil && !g.events.Rebalancing() && !g.events.ServerSide()
 	g.mu.Unlock()

@@ -22,7 +22,8 @@ import (
 
 // joinedLocked records that the group has admitted the member.
 func (g *Group) joinedLocked() {
-	g.membership.joined, g.membership.rejections = true, xsync.Throttle{}
+	g.membership.joined = true
+	g.membership.rejections = xsync.Throttle{}
 	if g.client != nil {
 		g.membership.id, _ = g.client.GroupMetadata()
 	}
@@ -33,7 +34,9 @@ func (g *Group) forgetMembership() (was bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	was = g.membership.joined
-	g.membership.joined, g.membership.id, g.membership.eager = false, "", false
+	g.membership.joined = false
+	g.membership.id = ""
+	g.membership.eager = false
 	return was
 }
 
@@ -41,7 +44,8 @@ func (g *Group) forgetMembership() (was bool) {
 // partitions silently rejoins under a new ID. That includes every eager member.
 func (g *Group) detectEviction() {
 	g.mu.Lock()
-	client, was := g.client, g.membership.id
+	client := g.client
+	was := g.membership.id
 	g.mu.Unlock()
 	if client == nil || was == "" {
 		return
@@ -66,7 +70,8 @@ func (g *Group) InterpretHeartbeat(generation int32, result error) error {
 		// The phase changes too late for this check: kgo discards pending signals before the Joining
 		// event, and would rejoin once more after this rebalance.
 		g.mu.Lock()
-		client, synced := g.client, g.membership.synced
+		client := g.client
+		synced := g.membership.synced
 		g.mu.Unlock()
 		if _, now := client.GroupMetadata(); synced && now == generation {
 			client.ForceRebalance()

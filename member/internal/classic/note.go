@@ -19,7 +19,9 @@ func (g *Group) joinNote() (note memberbytes.JoinNote) {
 	note.LoadRebalances = g.trigger.countJoin()
 	g.mu.Unlock()
 	if owner := g.cfg.Owner; owner != nil && owner.WarmUps != nil {
-		note.Warms, note.Warming, note.Unstarted = true, owner.WarmUps(), owner.Unstarted()
+		note.Warms = true
+		note.Warming = owner.WarmUps()
+		note.Unstarted = owner.Unstarted()
 		note.WarmUpMillis = int32(min(owner.WarmUpTimeout.Milliseconds(), math.MaxInt32))
 	}
 	if g.cfg.JoinData == nil {

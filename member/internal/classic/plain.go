@@ -68,7 +68,8 @@ func (b *Plain) ParseSyncAssignment(data []byte) (map[string][]int32, error) {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.owned, b.adopted = groupmeta.List(a.Partitions), nil
+	b.owned = groupmeta.List(a.Partitions)
+	b.adopted = nil
 	if b.leading != nil && b.leading.Matches(b.owned) {
 		b.adopted = b.leading
 	}

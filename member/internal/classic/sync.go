@@ -23,9 +23,13 @@ func (g *Group) synced(s syncResult) {
 	g.noteDowngrade(s)
 
 	g.mu.Lock()
-	r, client, traits := g.leading, g.client, g.sentTraits
+	r := g.leading
+	client := g.client
+	traits := g.sentTraits
 	g.leading = nil
-	g.membership.owned, g.membership.synced, g.membership.eager = owned, true, !s.protocol.Cooperative
+	g.membership.owned = owned
+	g.membership.synced = true
+	g.membership.eager = !s.protocol.Cooperative
 	g.noteConversionLocked(s)
 	g.watchRevocationLocked(s, owned)
 	g.expectAttachLocked()
@@ -61,7 +65,11 @@ func (g *Group) synced(s syncResult) {
 		g.endTerm(leadership.ErrSuperseded)
 	} else { // before Attach, only the rebalance knows this member's ID
 		info := r.Info()
-		e.Leader, e.LeaderID, e.Reason, e.Member, e.Generation = true, info.LeaderID, r.Reason(), info.LeaderID, info.Generation
+		e.Leader = true
+		e.LeaderID = info.LeaderID
+		e.Reason = r.Reason()
+		e.Member = info.LeaderID
+		e.Generation = info.Generation
 	}
 	g.events.Emit(e)
 	if g.cfg.Owner != nil {

@@ -148,7 +148,8 @@ func (g *Group) endTerm(cause error) bool {
 	g.mu.Lock()
 	t := g.terms.current
 	if g.terms.pending != nil {
-		t, g.terms.pending = g.terms.pending, nil
+		t = g.terms.pending
+		g.terms.pending = nil
 	}
 	g.adopted = nil // another leader may assign before this one does again
 	g.mu.Unlock()
@@ -160,7 +161,8 @@ func (g *Group) end(t *term, cause error) bool {
 	g.mu.Lock()
 	current := g.terms.current == t
 	if current {
-		g.terms.current, g.adopted = nil, nil
+		g.terms.current = nil
+		g.adopted = nil
 	}
 	t.Cancel(cause)
 	g.mu.Unlock()

@@ -25,7 +25,10 @@ func (g *Group) issueToken(t *term, source lease.Classic, blocked func()) (retry
 	for timeout := s.Session / 3; t.Context().Err() == nil; {
 		ctx, cancel := context.WithTimeout(t.Context(), timeout)
 		commits, err := request.Commits(ctx, g.channel.Load(), nil)
-		done := request.IsFatal(err) || err == nil && g.setToken(ctx, t, source, commits)
+		done := request.IsFatal(err)
+		if err == nil {
+			done = g.setToken(ctx, t, source, commits)
+		}
 		if ctx.Err() != nil {
 			timeout *= 2 // a retry is useless against a coordinator that is slow in everything
 		}
@@ -98,7 +101,11 @@ func nextToken(began, current int32, isMember func(id string) bool, commits []re
 	for _, c := range commits {
 		writer, number := memberbytes.ReadFence(c.Metadata)
 		highest = max(highest, number)
-		replaced = replaced || number > int64(current) || number >= int64(began) && !isMember(writer)
+		if !replaced {
+			fromFuture := number > int64(current)
+			byNonMember := number >= int64(began) && !isMember(writer)
+			replaced = fromFuture || byNonMember
+		}
 	}
 	if !replaced {
 		return int64(began)

@@ -23,22 +23,22 @@ const (
 
 // A trigger is the next rebalance that this member causes. The Group's lock guards it.
 type trigger struct {
-	atAttach  bool        // there was no client yet
+	atAttach  bool        // the rebalance was requested before Attach, which must trigger it
 	timer     *time.Timer // nil if none is scheduled
 	at        time.Time   // when timer fires
 	reasons   []string
 	recompute bool      // see planner.Input
-	byPolicy  bool      // see planner.Input.ForLoad
+	byPolicy  bool      // only a load policy, not the user, set recompute; see planner.Input.ForLoad
 	replanned time.Time // when Replan last triggered a rebalance
 
-	forLoad        bool  // AutoBalance has requested the next rebalance
+	uncounted      bool  // AutoBalance has requested the next rebalance, and countJoin has not counted it yet
 	loadRebalances int32 // see memberbytes.JoinNote
 }
 
 // countJoin is called before each JoinGroup, and returns loadRebalances.
 func (t *trigger) countJoin() int32 {
-	if t.forLoad || slices.Contains(t.reasons, planner.ReasonPostponed) {
-		t.forLoad = false
+	if t.uncounted || slices.Contains(t.reasons, planner.ReasonPostponed) {
+		t.uncounted = false
 		t.loadRebalances++
 	}
 	return t.loadRebalances
@@ -60,20 +60,22 @@ func (t *trigger) requestPlan(byPolicy bool) {
 // take hands the pending requests to the current rebalance.
 func (t *trigger) take() (reasons []string, recompute bool) {
 	reasons, recompute = t.reasons, t.recompute
-	t.reasons, t.recompute, t.forLoad = nil, false, false
+	t.reasons = nil
+	t.recompute = false
+	t.uncounted = false
 	t.byPolicy = false
 	return reasons, recompute
 }
 
 // restore takes back the requests of a rebalance whose plan was not adopted.
 func (t *trigger) restore(r *planner.Rebalance) {
-	since := t.reasons
+	newer := t.reasons
 	reasons, recompute := r.Trigger()
 	t.reasons = reasons
 	if recompute {
 		t.requestPlan(r.IsForLoad())
 	}
-	for _, reason := range since {
+	for _, reason := range newer {
 		t.addReason(reason)
 	}
 }
@@ -89,7 +91,8 @@ func (t *trigger) cancel() {
 // triggerLocked schedules a rebalance, unless another one comes first. The reason is reported only if
 // this call causes it.
 func (g *Group) triggerLocked(after time.Duration, reason string) {
-	t, client := &g.trigger, g.client
+	t := &g.trigger
+	client := g.client
 	if client == nil {
 		t.atAttach = true
 		t.addReason(reason)
@@ -103,7 +106,8 @@ func (g *Group) triggerLocked(after time.Duration, reason string) {
 	t.at = at
 	t.timer = time.AfterFunc(after, func() {
 		g.mu.Lock()
-		if t.addReason(reason); t.recompute {
+		t.addReason(reason)
+		if t.recompute {
 			t.replanned = time.Now()
 		}
 		g.mu.Unlock()
@@ -145,7 +149,8 @@ func (g *Group) replan(reason string, byPolicy bool) {
 
 // watchLoad applies ReplanOnLoad until the term ends.
 func (g *Group) watchLoad(t *term, s kgox.Settings) {
-	policy, ctx := g.cfg.ReplanOnLoad, t.Context()
+	policy := g.cfg.ReplanOnLoad
+	ctx := t.Context()
 	if policy.Every == 0 {
 		return
 	}
@@ -175,7 +180,8 @@ func (g *Group) watchLoad(t *term, s kgox.Settings) {
 		case err != nil:
 			t.Emit(events.Event{Kind: events.LoadUnknown, Err: err})
 		default:
-			if imbalance := replan.Imbalance(group, r.Sent()); watch.Check(imbalance, r.Sent().Assignment) {
+			imbalance := replan.Imbalance(group, r.Sent())
+			if watch.Check(imbalance, r.Sent().Assignment) {
 				g.replanForLoad(fmt.Sprintf("the highest member load is %.2f times the lower bound", imbalance))
 			}
 		}

@@ -65,7 +65,7 @@ type Election struct {
 	syncing    bool             // from the JoinGroup response to the SyncGroup response
 	stale      bool             // a heartbeat found that the group is rebalancing
 	declining  bool             // the last verdict named this process, which has to decline
-	leader     Leader           // as of membership
+	leader     Leader           // valid only while membership lasts
 	changed    chan struct{}    // closed and replaced when leader may have changed
 	failure    error            // why the process is not in the group
 	term       *leadership.Term // this process's latest, which may have ended
@@ -75,13 +75,15 @@ type Election struct {
 func Start(cfg Config) (*Election, error) {
 	session := cfg.Settings.Session
 	ch := channel.New(channel.Config{Settings: cfg.Settings, Leased: true})
-	client, err := kgo.NewClient(kgox.WrapDialer(slices.Concat([]kgo.Opt{
+	defaults := []kgo.Opt{
 		// Two attempts must fit into a session, in case a connection goes silent.
 		kgo.RequestTimeoutOverhead(max(session/3, 100*time.Millisecond)),
 		kgo.DialTimeout(session / 3),
 		kgo.RetryTimeout(session),
 		kgo.WithHooks(ch),
-	}, kgox.UnwrapForHooks(cfg.Client)), ch.Connections.Dialer)...)
+	}
+	opts := slices.Concat(defaults, kgox.UnwrapForHooks(cfg.Client))
+	client, err := kgo.NewClient(kgox.WrapDialer(opts, ch.Connections.Dialer)...)
 	if err != nil {
 		return nil, fmt.Errorf("cannot create the client for election %q: %w", cfg.Settings.Group, err)
 	}
@@ -193,7 +195,8 @@ func (e *Election) Resign(ctx context.Context) error {
 func (e *Election) withdraw(cause error) *leadership.Term {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.me.Standing = false; e.term != nil {
+	e.me.Standing = false
+	if e.term != nil {
 		e.term.Cancel(cause)
 	}
 	return e.term

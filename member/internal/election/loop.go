@@ -37,11 +37,13 @@ func (e *Election) run() {
 		}
 	}()
 
-	backoff, declines := minBackoff, 0
+	backoff := minBackoff
+	declines := 0
 	for ctx.Err() == nil {
 		err := e.rebalance(ctx)
 		if err == nil {
-			if declines++; !e.isDeclining() {
+			declines++
+			if !e.isDeclining() {
 				declines = 0
 			}
 			if declines < maxDeclines {
@@ -91,8 +93,8 @@ func (e *Election) mustRejoin() bool {
 		// reports them: a JoinGroup that it interrupted could overtake its own.
 		return xsync.Closed(e.term.Done()) && e.ctx.Err() == nil && e.me.Release(e.term.Token())
 	}
-	return now.Candidate != e.sent.Candidate || now.Priority != e.sent.Priority ||
-		now.Holds && !slices.Equal(now.Payload, e.sent.Payload)
+	leaderPayloadChanged := now.Holds && !slices.Equal(now.Payload, e.sent.Payload)
+	return now.Candidate != e.sent.Candidate || now.Priority != e.sent.Priority || leaderPayloadChanged
 }
 
 // failed records that a rebalance failed.
@@ -100,9 +102,10 @@ func (e *Election) failed(err error) {
 	e.mu.Lock()
 	e.failure = err
 	m := e.membership
-	report := m == nil || m.err() != nil && !errors.Is(err, lease.ErrLost) // a membership reports its own end
+	// A membership reports its own end.
+	leftToMembership := m != nil && (m.err() == nil || errors.Is(err, lease.ErrLost))
 	e.mu.Unlock()
-	if report {
+	if !leftToMembership {
 		e.emit(events.Event{Kind: events.Lost, Err: err})
 	}
 }

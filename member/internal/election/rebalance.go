@@ -41,7 +41,9 @@ func (e *Election) joinAndSync(ctx context.Context) error {
 	leads := joined.LeaderID == joined.MemberID
 
 	req := kmsg.NewPtrSyncGroupRequest()
-	req.Group, req.MemberID, req.Generation = e.cfg.Settings.Group, joined.MemberID, joined.Generation
+	req.Group = e.cfg.Settings.Group
+	req.MemberID = joined.MemberID
+	req.Generation = joined.Generation
 	req.ProtocolType, req.Protocol = new(memberbytes.ElectionProtocolType), new(memberbytes.ElectionProtocol)
 	if leads {
 		e.emit(events.Event{Kind: events.Elected})
@@ -86,13 +88,16 @@ func (e *Election) join(ctx context.Context) (*kmsg.JoinGroupResponse, error) {
 	for {
 		e.mu.Lock()
 		id := e.me.ID
-		e.sent, e.joining = e.me.Candidacy(), true
+		e.sent = e.me.Candidacy()
+		e.joining = true
 		data := e.sent.Encode()
 		e.mu.Unlock()
 		e.emit(events.Event{Kind: events.Joining})
 
 		req := kmsg.NewPtrJoinGroupRequest()
-		req.Group, req.MemberID, req.ProtocolType = s.Group, id, memberbytes.ElectionProtocolType
+		req.Group = s.Group
+		req.MemberID = id
+		req.ProtocolType = memberbytes.ElectionProtocolType
 		req.SessionTimeoutMillis = int32(s.Session.Milliseconds())
 		req.RebalanceTimeoutMillis = int32(s.Rebalance.Milliseconds())
 		protocol := kmsg.NewJoinGroupRequestProtocol()
@@ -125,7 +130,9 @@ func (e *Election) join(ctx context.Context) (*kmsg.JoinGroupResponse, error) {
 
 		e.mu.Lock()
 		e.me.ID = resp.MemberID
-		e.generation, e.syncing, e.stale = resp.Generation, true, false
+		e.generation = resp.Generation
+		e.syncing = true
+		e.stale = false
 		e.mu.Unlock()
 		return resp, nil
 	}
@@ -135,7 +142,9 @@ func (e *Election) join(ctx context.Context) (*kmsg.JoinGroupResponse, error) {
 // response after it proves that the member was in the group, even if the coordinator was loading.
 func (e *Election) renewSession(ctx context.Context, joined *kmsg.JoinGroupResponse) error {
 	req := kmsg.NewPtrHeartbeatRequest()
-	req.Group, req.MemberID, req.Generation = e.cfg.Settings.Group, joined.MemberID, joined.Generation
+	req.Group = e.cfg.Settings.Group
+	req.MemberID = joined.MemberID
+	req.Generation = joined.Generation
 	resp, err := req.RequestWith(ctx, e.client)
 	if err != nil {
 		return e.noResponse("Heartbeat", err)
@@ -225,13 +234,16 @@ func (e *Election) adopt(sent time.Time, joined *kmsg.JoinGroupResponse, verdict
 		e.mu.Unlock()
 		return errRejoin
 	}
-	e.joining, e.syncing, e.failure = false, false, nil
+	e.joining = false
+	e.syncing = false
+	e.failure = nil
 	m := e.renewMembershipLocked(joined.MemberID, sent)
 
 	var v memberbytes.Verdict
 	step := e.me.AdoptUnreadable()
 	if verdict != nil {
-		v, step = *verdict, e.me.Adopt(*verdict)
+		v = *verdict
+		step = e.me.Adopt(*verdict)
 	}
 	e.leader = Leader{Member: v.Leader, Priority: v.Priority, Payload: v.Payload, Token: v.Number}
 	e.leaderChangedLocked()
@@ -242,7 +254,9 @@ func (e *Election) adopt(sent time.Time, joined *kmsg.JoinGroupResponse, verdict
 	term := e.term
 	e.mu.Unlock()
 
-	e.emit(events.Event{Kind: events.Assigned, LeaderID: v.Leader, Leader: step == ballot.Begin || step == ballot.Stay && v.Leader == m.id || step == ballot.Yield})
+	staysLeader := step == ballot.Stay && v.Leader == m.id
+	leads := step == ballot.Begin || staysLeader || step == ballot.Yield
+	e.emit(events.Event{Kind: events.Assigned, LeaderID: v.Leader, Leader: leads})
 	switch step {
 	case ballot.Begin:
 		e.workers.Go(func() { e.runTerm(term, v.Clean) })

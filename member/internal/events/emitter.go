@@ -61,7 +61,8 @@ func (em *Emitter) Emit(e Event) {
 	s, identity := em.settings, em.identity
 	em.mu.Unlock()
 
-	e.Time, e.Group = time.Now(), cmp.Or(s.Group, e.Group)
+	e.Time = time.Now()
+	e.Group = cmp.Or(s.Group, e.Group)
 	logger := em.cfg.Logger
 	if identity != nil {
 		id, generation := identity()

@@ -152,7 +152,8 @@ func formatPartitions(assigned []assign.TopicPartitions) string {
 			if n > 1 {
 				text.WriteString("-" + strconv.Itoa(int(numbers[n-1])))
 			}
-			numbers, separator = numbers[n:], ','
+			numbers = numbers[n:]
+			separator = ','
 		}
 		text.WriteByte(']')
 		omitted += len(numbers)

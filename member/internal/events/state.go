@@ -67,7 +67,8 @@ func (m machine) after(kind Kind, leader bool) machine {
 	case Syncing, Elected:
 		m.phase = StateSyncing
 	case Assigned:
-		m.phase, m.serverSide = StateFollowing, m.serverSide && !leader
+		m.phase = StateFollowing
+		m.serverSide = m.serverSide && !leader
 		if m.serverSide {
 			m.phase = StateLeaderless
 		}

@@ -98,7 +98,8 @@ func DecodeAssignment(data []byte) (Assignment, error) {
 	for _, t := range decoded.Topics {
 		a.Partitions[t.Topic] = append(a.Partitions[t.Topic], t.Partitions...)
 	}
-	a.Announcement, a.Foreign = parseAnnouncement(decoded.UserData), decoded.Version != 0
+	a.Announcement = parseAnnouncement(decoded.UserData)
+	a.Foreign = decoded.Version != 0
 	return a, nil
 }
 

@@ -22,7 +22,8 @@ func List(from map[string][]int32) []assign.TopicPartitions {
 // Sorted returns list in the order of assign.Assignment. It copies only if list is in another order.
 func Sorted(list []assign.TopicPartitions) []assign.TopicPartitions {
 	for i := range list {
-		if i > 0 && list[i-1].Topic >= list[i].Topic || !slices.IsSorted(list[i].Partitions) {
+		topicOutOfOrder := i > 0 && list[i-1].Topic >= list[i].Topic
+		if topicOutOfOrder || !slices.IsSorted(list[i].Partitions) {
 			one := assign.Assignment{"": list}.Clone()
 			one.Sort()
 			return one[""]

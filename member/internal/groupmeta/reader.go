@@ -2,9 +2,9 @@ package groupmeta
 
 import (
 	"bytes"
-	"encoding/binary"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/assign"
@@ -43,61 +43,63 @@ func (r *Reader) read(id string, data []byte) (meta kmsg.ConsumerMemberMetadata,
 }
 
 // forget drops the previous member's topics.
-func (r *Reader) forget() { r.bytes, r.topics, r.clean = nil, nil, nil }
+func (r *Reader) forget() {
+	r.bytes = nil
+	r.topics = nil
+	r.clean = nil
+}
 
 // readPlain decodes a complete subscription of version 0 to 3 without trailing bytes.
 func (r *Reader) readPlain(id string, data []byte) (meta kmsg.ConsumerMemberMetadata, owned []assign.TopicPartitions, ok bool) {
 	if len(data) > memberbytes.MaxSubscription {
 		return meta, nil, false
 	}
-	in := cursor{rest: data, ok: true}
+	in := kbin.Reader{Src: data}
 	meta.Default()
-	meta.Version = int16(in.uint16())
+	meta.Version = in.Int16()
 	if meta.Version < 0 || meta.Version > 3 {
 		return meta, nil, false
 	}
 	meta.Topics = r.readTopics(&in)
-	if n := int32(in.uint32()); n >= 0 {
-		meta.UserData = append([]byte{}, in.bytes(int(n))...)
+	if n := in.Int32(); n >= 0 {
+		meta.UserData = append([]byte{}, in.Span(int(n))...)
 	}
 	if meta.Version >= 1 {
 		owned = r.readOwned(id, meta.Topics, &in)
 	}
 	if meta.Version >= 2 {
-		meta.Generation = int32(in.uint32())
+		meta.Generation = in.Int32()
 	}
 	if meta.Version >= 3 {
-		if n := int16(in.uint16()); n >= 0 {
-			rack := string(in.bytes(int(n)))
-			meta.Rack = &rack
-		}
+		meta.Rack = in.NullableString()
 	}
-	return meta, owned, in.ok && len(in.rest) == 0
+	return meta, owned, in.Ok() && len(in.Src) == 0
 }
 
 // readOwned decodes a member's owned partitions. likely is the usual order of their topics.
-func (r *Reader) readOwned(id string, likely []string, in *cursor) (owned []assign.TopicPartitions) {
-	if sent, list := r.previous.of(id); len(list) > 0 && bytes.HasPrefix(in.rest, sent) {
-		in.rest = in.rest[len(sent):]
+func (r *Reader) readOwned(id string, likely []string, in *kbin.Reader) (owned []assign.TopicPartitions) {
+	if sent, list := r.previous.of(id); len(list) > 0 && bytes.HasPrefix(in.Src, sent) {
+		in.Src = in.Src[len(sent):]
 		return list
 	}
-	n := in.count(6)
+	n := readCount(in, 6)
 	if n == 0 {
 		return nil
 	}
 	owned = make([]assign.TopicPartitions, n)
 	// One allocation for all topics, bounded by the remaining input.
-	numbers := make([]int32, 0, (len(in.rest)-6*n)/4)
+	numbers := make([]int32, 0, (len(in.Src)-6*n)/4)
 	for i := range owned {
 		o := &owned[i]
-		if name := in.bytes(in.length()); len(likely) > 0 && likely[0] == string(name) {
-			o.Topic, likely = likely[0], likely[1:]
+		if name := readName(in); len(likely) > 0 && likely[0] == string(name) {
+			o.Topic = likely[0]
+			likely = likely[1:]
 		} else {
 			o.Topic = r.name(name)
 		}
 		from := len(numbers)
-		for range in.count(4) {
-			numbers = append(numbers, int32(in.uint32()))
+		for range readCount(in, 4) {
+			numbers = append(numbers, in.Int32())
 		}
 		if len(numbers) > from {
 			o.Partitions = numbers[from:len(numbers):len(numbers)]
@@ -106,22 +108,22 @@ func (r *Reader) readOwned(id string, likely []string, in *cursor) (owned []assi
 	return owned
 }
 
-func (r *Reader) readTopics(in *cursor) []string {
-	if len(r.bytes) > 0 && bytes.HasPrefix(in.rest, r.bytes) {
-		in.rest = in.rest[len(r.bytes):]
+func (r *Reader) readTopics(in *kbin.Reader) []string {
+	if len(r.bytes) > 0 && bytes.HasPrefix(in.Src, r.bytes) {
+		in.Src = in.Src[len(r.bytes):]
 		return r.topics
 	}
 	r.forget()
-	from := in.rest
+	from := in.Src
 	var topics []string
-	if n := in.count(2); n > 0 {
+	if n := readCount(in, 2); n > 0 {
 		topics = make([]string, n)
 		for i := range topics {
-			topics[i] = r.name(in.bytes(in.length()))
+			topics[i] = r.name(readName(in))
 		}
 	}
-	if in.ok {
-		r.bytes, r.topics = from[:len(from)-len(in.rest)], topics
+	if in.Ok() {
+		r.bytes, r.topics = from[:len(from)-len(in.Src)], topics
 	}
 	return topics
 }
@@ -151,54 +153,18 @@ func (r *Reader) name(b []byte) string {
 	return name
 }
 
-// A cursor reads big-endian values. At the end of the input it clears ok and returns zero values.
-type cursor struct {
-	rest []byte
-	ok   bool
-}
+// readName reads a string that must not be null, without copying it.
+func readName(in *kbin.Reader) []byte { return in.Span(int(in.Int16())) }
 
-func (c *cursor) bytes(n int) []byte {
-	if n > len(c.rest) {
-		c.ok, c.rest = false, nil
-		return nil
-	}
-	taken := c.rest[:n]
-	c.rest = c.rest[n:]
-	return taken
-}
-
-func (c *cursor) uint16() uint16 {
-	if b := c.bytes(2); len(b) == 2 {
-		return binary.BigEndian.Uint16(b)
-	}
-	return 0
-}
-
-func (c *cursor) uint32() uint32 {
-	if b := c.bytes(4); len(b) == 4 {
-		return binary.BigEndian.Uint32(b)
-	}
-	return 0
-}
-
-// length reads the length of a string that must not be null.
-func (c *cursor) length() int {
-	n := int16(c.uint16())
-	if n < 0 {
-		c.ok = false
+// readCount reads the length of an array that must not be null, and whose elements take at least
+// elementSize bytes. ArrayLen assumes one byte, which would allow larger allocations.
+func readCount(in *kbin.Reader, elementSize int) int {
+	n := int(in.Int32())
+	if n < 0 || n > len(in.Src)/elementSize {
+		in.Span(-1) // marks the reader as failed
 		return 0
 	}
-	return int(n)
-}
-
-// count reads the length of an array whose elements take at least the given number of bytes.
-func (c *cursor) count(element int) int {
-	n := int32(c.uint32())
-	if n < 0 || int(n) > len(c.rest)/element {
-		c.ok = false
-		return 0
-	}
-	return int(n)
+	return n
 }
 
 // claims returns the partitions that a subscription claims to own.

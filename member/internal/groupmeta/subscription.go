@@ -13,7 +13,10 @@ import (
 // EncodeSubscription returns a member's JoinGroup metadata (ConsumerProtocolSubscription version 3).
 func EncodeSubscription(protocol string, topics []string, owned []assign.TopicPartitions, generation int32, userData []byte) []byte {
 	meta := kmsg.NewConsumerMemberMetadata()
-	meta.Version, meta.Topics, meta.Generation, meta.UserData = 3, topics, generation, userData
+	meta.Version = 3
+	meta.Topics = topics
+	meta.Generation = generation
+	meta.UserData = userData
 	if protocol == Sticky {
 		meta.UserData = encodeSticky(owned, generation)
 		return meta.AppendTo(nil)
@@ -66,7 +69,9 @@ func (r *Reader) Member(protocol string, from *kmsg.JoinGroupResponseMember) (as
 	if err != nil {
 		return m, err
 	}
-	m.Topics, m.Generation, m.Owned = r.cleaned(meta.Topics), meta.Generation, owned
+	m.Topics = r.cleaned(meta.Topics)
+	m.Generation = meta.Generation
+	m.Owned = owned
 	if meta.Rack != nil {
 		m.Rack = *meta.Rack
 	}
@@ -97,7 +102,10 @@ func isInvalidTopic(name string) bool {
 		return true
 	}
 	return strings.ContainsFunc(name, func(c rune) bool {
-		letterOrDigit := 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9'
-		return !letterOrDigit && c != '.' && c != '_' && c != '-'
+		lower := 'a' <= c && c <= 'z'
+		upper := 'A' <= c && c <= 'Z'
+		digit := '0' <= c && c <= '9'
+		allowed := lower || upper || digit || c == '.' || c == '_' || c == '-'
+		return !allowed
 	})
 }

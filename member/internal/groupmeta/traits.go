@@ -35,8 +35,11 @@ func EncodeTraits(t memberbytes.Traits) ([]byte, error) {
 
 // ApplyTraits copies t into m.
 func ApplyTraits(t memberbytes.Traits, m *assign.Member) {
-	m.Capacity, m.MaxPartitions, m.MaxWeight = t.Capacity, t.MaxPartitions, t.MaxWeight
-	m.Labels, m.Draining = t.Labels, t.Draining
+	m.Capacity = t.Capacity
+	m.MaxPartitions = t.MaxPartitions
+	m.MaxWeight = t.MaxWeight
+	m.Labels = t.Labels
+	m.Draining = t.Draining
 	m.Refused = parseRefused(t.Labels[refusedLabel])
 }
 

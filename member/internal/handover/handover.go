@@ -117,7 +117,9 @@ func (h *Handover) Assigned(traits []byte, assigned []assign.TopicPartitions, mo
 	// Without partitions, the member was joining or has been evicted. If it keeps all of them while
 	// draining, it is alone, or the leader's assignor does not support draining.
 	seen, _ := memberbytes.ParseTraits(traits)
-	if owned := h.cfg.Owned(); owned == 0 || keeps >= owned && seen.Draining && !moving {
+	owned := h.cfg.Owned()
+	cannotDrain := keeps >= owned && seen.Draining && !moving
+	if owned == 0 || cannotDrain {
 		xsync.Signal(h.done)
 	}
 }

@@ -132,7 +132,8 @@ func (s *Span) begin(records []*kgo.Record) {
 		s.set.guard(func() {
 			values, done := monitor(given, callstate.Lend(context.Background(), records).Records())
 			if values != nil {
-				given, s.values = values, values
+				given = values
+				s.values = values
 			}
 			if done != nil {
 				s.done = append(s.done, done)
@@ -155,7 +156,8 @@ func (s *Span) Lend(ctx context.Context, records []*kgo.Record) (context.Context
 
 func (s *Span) returned(err error) {
 	if s != nil && s.open && s.call.Took == 0 {
-		s.call.Took, s.call.Err = time.Since(s.began), err
+		s.call.Took = time.Since(s.began)
+		s.call.Err = err
 	}
 }
 
@@ -196,13 +198,19 @@ func (s *Span) during(call *callstate.Call, f func()) {
 // Settled records that n of a call's records are handled, and their output is acknowledged.
 func (s *Span) Settled(call *callstate.Call, n int, err error) {
 	records := call.Records
-	switch {
-	case s == nil || s.each && call.Single.Load():
+	if s == nil {
 		return
-	case s.each: // this call did not use Each, so the monitors have not seen it
+	}
+	if s.each {
+		if call.Single.Load() {
+			return
+		}
+		// This call did not use Each, so the monitors have not seen it.
 		s.begin(records)
 	}
-	s.call.Handled, s.call.Left, s.call.Err = n, len(records)-n, err
+	s.call.Handled = n
+	s.call.Left = len(records) - n
+	s.call.Err = err
 	switch n {
 	case 0:
 	case len(records):

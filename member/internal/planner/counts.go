@@ -76,7 +76,9 @@ func (t topicCount) next(expected, reported int32, ok bool, now time.Time) topic
 	if t.lower == 0 {
 		t.lowerSince = now
 	}
-	t.confirmed, t.lower, t.lowerHighest = false, t.lower+1, max(t.lowerHighest, reported)
+	t.confirmed = false
+	t.lower++
+	t.lowerHighest = max(t.lowerHighest, reported)
 	if t.lower >= shrinkResponses && now.Sub(t.lowerSince) >= shrinkDelay {
 		return topicCount{count: t.lowerHighest, confirmed: true, refuted: max(t.refuted, t.count)}
 	}
@@ -106,7 +108,8 @@ func (c *partitionCounts) update(expected, reported map[string]int32) (counts ma
 	for topic := range expected {
 		n, ok := reported[topic]
 		t := c.topics[topic].next(expected[topic], n, ok, now)
-		c.topics[topic], counts[topic] = t, t.count
+		c.topics[topic] = t
+		counts[topic] = t.count
 		if !t.confirmed {
 			unconfirmed = append(unconfirmed, topic)
 		}
@@ -129,7 +132,9 @@ func requestCounts(ctx context.Context, brokers kmsg.Requestor, topics []string,
 	}
 	counts := make(map[string]int32, len(resp.Topics))
 	for _, topic := range resp.Topics {
-		if err := kerr.ErrorForCode(topic.ErrorCode); topic.Topic != nil && (err == nil || errors.Is(err, kerr.UnknownTopicOrPartition)) {
+		err := kerr.ErrorForCode(topic.ErrorCode)
+		hasCount := err == nil || errors.Is(err, kerr.UnknownTopicOrPartition)
+		if topic.Topic != nil && hasCount {
 			counts[*topic.Topic] = int32(len(topic.Partitions))
 		}
 	}
@@ -166,7 +171,9 @@ func expectedCounts(topics map[string]struct{}, cached map[string]int32, members
 
 // currentCounts returns the partition counts to assign, given those that kgo has cached.
 func (r *Rebalance) currentCounts(cached map[string]int32) map[string]int32 {
-	p, ch, s := r.planner, r.in.Channel, r.in.Settings
+	p := r.planner
+	ch := r.in.Channel
+	s := r.in.Settings
 	if ch == nil || ch.Client() == nil {
 		return cached
 	}
@@ -177,7 +184,8 @@ func (r *Rebalance) currentCounts(cached map[string]int32) map[string]int32 {
 	p.counts.retain(expected)
 
 	// At most half of the time that PlanTimeout leaves before the coordinator evicts the leader.
-	wait := min(maxCountsWait, (min(s.Session, cmp.Or(s.Rebalance, s.Session))-p.timeout(s))/2)
+	evictedAfter := min(s.Session, cmp.Or(s.Rebalance, s.Session))
+	wait := min(maxCountsWait, (evictedAfter-p.timeout(s))/2)
 	reported := requestCounts(ch.Client().Context(), ch, slices.Collect(maps.Keys(expected)), wait)
 	var counts map[string]int32
 	counts, r.unconfirmed = p.counts.update(expected, reported)
@@ -195,15 +203,25 @@ func (r *Rebalance) RecheckCounts(ctx context.Context, current func() bool) (cha
 	for _, t := range r.group.Topics {
 		assigned[t.Name] = t.Partitions
 	}
-	for topics := r.unconfirmed; len(topics) > 0 && xsync.Sleep(ctx, recheckInterval) && ch.Client().Context().Err() == nil && current(); {
+	topics := r.unconfirmed
+	for len(topics) > 0 {
+		if !xsync.Sleep(ctx, recheckInterval) {
+			return false
+		}
+		clientClosed := ch.Client().Context().Err() != nil
+		if clientClosed || !current() {
+			return false
+		}
 		expected := make(map[string]int32, len(topics))
 		for _, topic := range topics {
 			expected[topic] = assigned[topic]
 		}
-		var counts map[string]int32
-		if counts, topics = r.planner.counts.update(expected, requestCounts(ctx, ch, topics, recheckInterval)); !maps.Equal(counts, expected) {
+		reported := requestCounts(ctx, ch, topics, recheckInterval)
+		counts, unconfirmed := r.planner.counts.update(expected, reported)
+		if !maps.Equal(counts, expected) {
 			return true
 		}
+		topics = unconfirmed
 	}
 	return false
 }

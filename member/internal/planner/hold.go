@@ -26,7 +26,9 @@ func (h Hold) identity(m *assign.Member) string {
 
 // covers reports whether the partitions of m are reserved when it departs.
 func (h Hold) covers(m *assign.Member) bool {
-	return h.For > 0 && !m.Draining && (m.Instance != "" || h.Label != "" && m.Labels[h.Label] != "")
+	labeled := h.Label != "" && m.Labels[h.Label] != ""
+	recognizable := m.Instance != "" || labeled
+	return h.For > 0 && !m.Draining && recognizable
 }
 
 // held is a departed member whose partitions are reserved.

@@ -21,7 +21,8 @@ func (r *Rebalance) useMeasured(limit time.Duration) (restore func()) {
 		group    assign.Group
 		assignor assign.Assignor
 	}
-	p, own := r.planner, input{r.group.Clone(), r.in.Protocol.Assignor} // a call that times out may keep reading it
+	p := r.planner
+	own := input{r.group.Clone(), r.in.Protocol.Assignor} // a call that times out may keep reading it
 	measured, err := safecall.Call(context.Background(), p.weights, limit, func(ctx context.Context) (in input, err error) {
 		in.group, in.assignor, err = p.cfg.Measured(ctx, own.group, own.assignor)
 		return in, err
@@ -31,7 +32,9 @@ func (r *Rebalance) useMeasured(limit time.Duration) (restore func()) {
 		return func() {}
 	}
 	members := r.group.Members
-	r.group, r.in.Protocol.Assignor, r.review = measured.group, measured.assignor, nil
+	r.group = measured.group
+	r.in.Protocol.Assignor = measured.assignor
+	r.review = nil
 	return func() { r.group.Members, r.in.Protocol.Assignor = members, own.assignor }
 }
 

@@ -13,16 +13,11 @@ import (
 // than it was assigned. The previous target then stands. Computing a new one would call user code twice
 // for one change, and a different result would move partitions again.
 func (r *Rebalance) completes(previous *Rebalance) bool {
-	var topics topicComparer
-	sameMember := func(a, b assign.Member) bool {
-		return topics.equal(a.Topics, b.Topics) && a.ID == b.ID && a.Instance == b.Instance && groupmeta.SameTraits(&a, &b)
+	if previous == nil || r.in.Recompute || previous.provisional {
+		return false
 	}
-	sameTopic := func(a, b assign.Topic) bool { return a.Name == b.Name && a.Partitions == b.Partitions }
-	if previous == nil || r.in.Recompute || previous.provisional || previous.IsComplete() && !r.pause.active() ||
-		previous.in.Protocol.Name != r.in.Protocol.Name ||
-		!slices.EqualFunc(previous.isolated, r.isolated, func(a, b isolated) bool { return a.id == b.id }) ||
-		!slices.EqualFunc(previous.group.Members, r.group.Members, sameMember) ||
-		!slices.EqualFunc(previous.group.Topics, r.group.Topics, sameTopic) {
+	nothingToContinue := previous.IsComplete() && !r.pause.active()
+	if nothingToContinue || !r.hasSameGroup(previous) {
 		return false
 	}
 
@@ -39,6 +34,19 @@ func (r *Rebalance) completes(previous *Rebalance) bool {
 		}
 	}
 	return true
+}
+
+// hasSameGroup reports whether the protocol, members, subscriptions and partition counts are unchanged.
+func (r *Rebalance) hasSameGroup(previous *Rebalance) bool {
+	var topics topicComparer
+	sameMember := func(a, b assign.Member) bool {
+		return topics.equal(a.Topics, b.Topics) && a.ID == b.ID && a.Instance == b.Instance && groupmeta.SameTraits(&a, &b)
+	}
+	sameTopic := func(a, b assign.Topic) bool { return a.Name == b.Name && a.Partitions == b.Partitions }
+	return previous.in.Protocol.Name == r.in.Protocol.Name &&
+		slices.EqualFunc(previous.isolated, r.isolated, func(a, b isolated) bool { return a.id == b.id }) &&
+		slices.EqualFunc(previous.group.Members, r.group.Members, sameMember) &&
+		slices.EqualFunc(previous.group.Topics, r.group.Topics, sameTopic)
 }
 
 // claimsMore reports whether m claims a partition that it was not assigned.
@@ -117,7 +125,9 @@ type topicComparer struct {
 
 func (s *topicComparer) equal(a, b []string) bool {
 	if !groupmeta.Identical(a, s.a) || !groupmeta.Identical(b, s.b) {
-		s.a, s.b, s.same = a, b, slices.Equal(a, b)
+		s.a = a
+		s.b = b
+		s.same = slices.Equal(a, b)
 	}
 	return s.same
 }

@@ -154,14 +154,16 @@ func (r *Rebalance) Balance(partitions map[string]int32) kgo.IntoSyncAssignment 
 
 // BalanceOrError implements kgo.GroupMemberBalancerOrError. It never fails.
 func (r *Rebalance) BalanceOrError(partitions map[string]int32) (kgo.IntoSyncAssignment, error) {
-	began, previous := time.Now(), r.in.Previous
+	began := time.Now()
+	previous := r.in.Previous
 	r.describeTopics(r.currentCounts(partitions))
 	r.causes = r.findCauses(previous)
 	r.in.Unrevoked = r.in.Unrevoked || r.missedPlan(previous)
 
 	revoked := !r.mayOwn() || r.resumesFrom(previous) // no member owns a partition that the target moves
 	if r.completes(previous) {
-		r.target, r.group.Topics = previous.target, previous.group.Topics // with the weights that it was made for
+		r.target = previous.target
+		r.group.Topics = previous.group.Topics // with the weights that it was made for
 		revoked = len(previous.warm.keeping) == 0
 		r.convergence = previous.convergence
 	} else {
@@ -246,7 +248,10 @@ type intoSync []kmsg.SyncGroupRequestGroupAssignment
 func (s intoSync) IntoSyncAssignment() []kmsg.SyncGroupRequestGroupAssignment { return s }
 
 func (r *Rebalance) emit(e events.Event) {
-	e.Group, e.Member, e.Generation, e.Protocol = r.info.Group, r.info.LeaderID, r.info.Generation, r.in.Protocol.Name
+	e.Group = r.info.Group
+	e.Member = r.info.LeaderID
+	e.Generation = r.info.Generation
+	e.Protocol = r.in.Protocol.Name
 	r.planner.cfg.Events.Emit(e)
 }
 
@@ -261,7 +266,8 @@ func (r *Rebalance) describeTopics(partitions map[string]int32) {
 		return
 	}
 
-	brokers, described := r.info.Brokers(), r.info.Topics()
+	brokers := r.info.Brokers()
+	described := r.info.Topics()
 	for i := range r.group.Topics {
 		t := &r.group.Topics[i]
 		t.Racks = make([][]string, t.Partitions)

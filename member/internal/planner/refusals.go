@@ -128,7 +128,8 @@ func receiver(g assign.Group, a assign.Assignment, u unit) string {
 		if m.MaxPartitions > 0 && n+len(u) > int(m.MaxPartitions) {
 			continue
 		}
-		if best == "" || n < fewest || n == fewest && m.ID < best {
+		winsTie := n == fewest && m.ID < best
+		if best == "" || n < fewest || winsTie {
 			best, fewest = m.ID, n
 		}
 	}

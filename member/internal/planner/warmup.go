@@ -43,8 +43,10 @@ func (w *warmUps) add(m *assign.Member, note memberbytes.JoinNote) {
 		return
 	}
 	if w.able == nil {
-		w.able, w.reports = make(map[string]time.Duration), make(map[kgox.TopicPartition]warmReport)
-		w.ready, w.failing = make(map[kgox.TopicPartition][]string), make(map[string]bool)
+		w.able = make(map[string]time.Duration)
+		w.reports = make(map[kgox.TopicPartition]warmReport)
+		w.ready = make(map[kgox.TopicPartition][]string)
+		w.failing = make(map[string]bool)
 		w.unstarted = make(map[kgox.TopicPartition][]string)
 	}
 	for topic, numbers := range note.Unstarted {
@@ -82,7 +84,8 @@ func (r *Rebalance) decideAroundWarmUps() assign.Plan {
 	if len(r.warm.reports) == 0 || !r.in.Protocol.Cooperative {
 		return r.decide()
 	}
-	members, owners := r.group.Members, r.group.Ownership().Owners()
+	members := r.group.Members
+	owners := r.group.Ownership().Owners()
 	index := membersByID(members)
 	next := make(map[kgox.TopicPartition]string)
 	for _, t := range r.group.Topics {
@@ -104,7 +107,8 @@ func (r *Rebalance) decideAroundWarmUps() assign.Plan {
 		r.group.Members[i].Owned = claims[members[i].ID]
 	}
 	target := r.decide()
-	r.group.Members, r.review = members, nil
+	r.group.Members = members
+	r.review = nil
 	if r.kept {
 		return r.keep() // with the real owners, which cancels the moves
 	}
@@ -128,8 +132,10 @@ func (r *Rebalance) delayForWarmUps(target assign.Plan) assign.Plan {
 		return target
 	}
 	present := r.present()
-	owners, index := present.Ownership().Owners(), membersByID(present.Members)
-	w.prepare, w.keeping = make(map[string][]memberbytes.Partitions), make(map[string]bool)
+	owners := present.Ownership().Owners()
+	index := membersByID(present.Members)
+	w.prepare = make(map[string][]memberbytes.Partitions)
+	w.keeping = make(map[string]bool)
 	delayed := make(map[kgox.TopicPartition]string)
 	for next, timeout := range w.able {
 		byOwner := make(map[string]memberbytes.Partitions)
@@ -173,8 +179,10 @@ func (r *Rebalance) delayForWarmUps(target assign.Plan) assign.Plan {
 					if slices.Contains(w.ready[kgox.TP(topic, p)], next) {
 						w.released = true
 					} else if waits[p] {
-						delayed[kgox.TP(topic, p)], w.keeping[owner] = owner, true
-						if w.timeout == 0 || 0 < timeout && timeout < w.timeout {
+						delayed[kgox.TP(topic, p)] = owner
+						w.keeping[owner] = true
+						expiresSooner := 0 < timeout && timeout < w.timeout
+						if w.timeout == 0 || expiresSooner {
 							w.timeout = timeout
 						}
 					}

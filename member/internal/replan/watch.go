@@ -37,7 +37,9 @@ func NewWatch(p Policy) *Watch {
 // Check records the imbalance of the current assignment, and reports whether to rebalance.
 func (w *Watch) Check(imbalance float64, current assign.Assignment) bool {
 	if imbalance <= w.policy.Imbalance {
-		w.uneven, w.backoff, w.triggered = 0, 1, nil
+		w.uneven = 0
+		w.backoff = 1
+		w.triggered = nil
 		return false
 	}
 	w.uneven++
@@ -49,7 +51,8 @@ func (w *Watch) Check(imbalance float64, current assign.Assignment) bool {
 	} else {
 		w.backoff = 1
 	}
-	w.uneven, w.triggered = 0, current
+	w.uneven = 0
+	w.triggered = current
 	return true
 }
 

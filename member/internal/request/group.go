@@ -40,7 +40,9 @@ func ProbeGroup(ctx context.Context, route channel.Route) (coordinator channel.B
 // member ID and epoch.
 func MembershipProbe(group, member string, epoch int32) *kmsg.OffsetFetchRequest {
 	g := kmsg.NewOffsetFetchRequestGroup()
-	g.Group, g.MemberID, g.MemberEpoch = group, &member, epoch
+	g.Group = group
+	g.MemberID = &member
+	g.MemberEpoch = epoch
 	g.Topics = []kmsg.OffsetFetchRequestGroupTopic{} // nil would request all topics
 	req := kmsg.NewPtrOffsetFetchRequest()
 	req.Groups = append(req.Groups, g)
@@ -74,7 +76,9 @@ func Leave(ctx context.Context, ch *channel.Channel, id string, reason *string) 
 	req := kmsg.NewPtrLeaveGroupRequest()
 	req.Group, req.MemberID = s.Group, id
 	member := kmsg.NewLeaveGroupRequestMember()
-	member.MemberID, member.InstanceID, member.Reason = id, s.InstanceID(), reason
+	member.MemberID = id
+	member.InstanceID = s.InstanceID()
+	member.Reason = reason
 	req.Members = append(req.Members, member)
 	resp, err := req.RequestWith(ctx, ch.Coordinator(channel.Urgent))
 	if err != nil {
@@ -92,7 +96,10 @@ func Leave(ctx context.Context, ch *channel.Channel, id string, reason *string) 
 func LeaveConsumerGroup(ctx context.Context, ch *channel.Channel, id string) error {
 	s := ch.Settings()
 	req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
-	req.Group, req.MemberID, req.MemberEpoch, req.InstanceID = s.Group, id, -1, s.InstanceID()
+	req.Group = s.Group
+	req.MemberID = id
+	req.MemberEpoch = -1
+	req.InstanceID = s.InstanceID()
 	resp, err := req.RequestWith(ctx, ch.Coordinator(channel.Urgent))
 	if err != nil {
 		return err

@@ -36,7 +36,8 @@ func Commits(ctx context.Context, ch *channel.Channel, parts []kgox.TopicPartiti
 		req.Topics = append(req.Topics, kmsg.OffsetFetchRequestTopic{Topic: topic, Partitions: numbers})
 	}
 	g.Group = group
-	req.Group, req.Groups = group, append(req.Groups, g)
+	req.Group = group
+	req.Groups = append(req.Groups, g)
 	resp, err := req.RequestWith(ctx, ch.Coordinator(channel.Normal))
 	if err != nil {
 		return nil, err
@@ -93,7 +94,9 @@ func Offsets(ctx context.Context, ch *channel.Channel, parts []kgox.TopicPartiti
 	offsets := make(map[kgox.TopicPartition]int64, len(parts))
 	atLeaders(ctx, ch, parts, 1, func(leader channel.Broker, parts []kgox.TopicPartition) (again []kgox.TopicPartition) {
 		req := kmsg.NewPtrListOffsetsRequest()
-		req.ReplicaID, req.IsolationLevel, req.TimeoutMillis = -1, int8(isolation), int32(ListTimeout.Milliseconds())
+		req.ReplicaID = -1
+		req.IsolationLevel = int8(isolation)
+		req.TimeoutMillis = int32(ListTimeout.Milliseconds())
 		for name, numbers := range byTopic(parts) {
 			topic := kmsg.NewListOffsetsRequestTopic()
 			topic.Topic = name
@@ -166,9 +169,11 @@ func EndOfEpoch(ctx context.Context, ch *channel.Channel, tp kgox.TopicPartition
 	partition := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
 	partition.Partition, partition.LeaderEpoch = tp.Partition, epoch
 	topic := kmsg.NewOffsetForLeaderEpochRequestTopic()
-	topic.Topic, topic.Partitions = tp.Topic, append(topic.Partitions, partition)
+	topic.Topic = tp.Topic
+	topic.Partitions = append(topic.Partitions, partition)
 	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
-	req.ReplicaID, req.Topics = -1, append(req.Topics, topic)
+	req.ReplicaID = -1
+	req.Topics = append(req.Topics, topic)
 	end = -1
 	atLeaders(ctx, ch, []kgox.TopicPartition{tp}, 1, func(leader channel.Broker, parts []kgox.TopicPartition) (again []kgox.TopicPartition) {
 		resp, err := ch.Send(ctx, channel.Normal, leader, req)

@@ -18,7 +18,8 @@ func TopicID(ctx context.Context, ch *channel.Channel, topic string) (id [16]byt
 	if err == nil {
 		err = kerr.UnknownTopicOrPartition
 		for _, t := range resp.Topics {
-			id, err = t.TopicID, kerr.ErrorForCode(t.ErrorCode)
+			id = t.TopicID
+			err = kerr.ErrorForCode(t.ErrorCode)
 		}
 	}
 	if err != nil {

@@ -40,14 +40,24 @@ func (d *duplicateDetector) observe(err error, id string, moved time.Time, sessi
 	switch {
 	case fenced && id == d.admitted && !d.strayJoin:
 		return true
-	// Kafka also rejects a member whose own join was stored but not acknowledged. Only the message says so.
-	case !fenced && (!errors.Is(err, kerr.UnreleasedInstanceID) || id != "" && strings.Contains(err.Error(), "owned by "+id)):
+	case !fenced && !isHeldByAnother(err, id):
 		d.rejected = time.Time{}
 		return false
 	case d.rejected.IsZero() || d.rejected.Before(moved):
 		d.rejected, d.rejectedFor = time.Now(), 0
 	}
 	// A late response says nothing about the time that it took to arrive.
-	d.rejected, d.rejectedFor = time.Now(), d.rejectedFor+min(time.Since(d.rejected), session/4)
+	d.rejectedFor += min(time.Since(d.rejected), session/4)
+	d.rejected = time.Now()
 	return d.rejectedFor > (1+unnoticedFailovers)*session+session/4
+}
+
+// isHeldByAnother reports whether err says that a member other than id holds the instance ID.
+func isHeldByAnother(err error, id string) bool {
+	if !errors.Is(err, kerr.UnreleasedInstanceID) {
+		return false
+	}
+	// Kafka also rejects a member whose own join was stored but not acknowledged. Only the message says so.
+	heldBySelf := id != "" && strings.Contains(err.Error(), "owned by "+id)
+	return !heldBySelf
 }

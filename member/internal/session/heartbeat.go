@@ -36,7 +36,8 @@ func (s *Session) confirm(ctx context.Context, source lease.Classic, id string, 
 	if synced := s.synced.Load(); suspended == lease.ErrUnconfirmed && synced != nil {
 		ctx, cancel := context.WithDeadline(ctx, synced.Add(s.settings.Rebalance))
 		defer cancel()
-		if sent, result = source.ConfirmSynced(ctx, id); ctx.Err() == nil {
+		sent, result = source.ConfirmSynced(ctx, id)
+		if ctx.Err() == nil {
 			return sent, result
 		}
 	}

@@ -18,7 +18,7 @@ const fencingGrace = 250 * time.Millisecond
 // when its JoinGroup request arrives, but responds only when the rebalance ends. Leaving by instance ID alone
 // could remove a replacement.
 //
-// kgo must have been told to leave, so that it does not join again. stopped is closed once it has finished.
+// The caller must have started kgo's own leave, so that kgo does not rejoin. stopped is closed when that has finished.
 func (s *Session) leaveWhileJoining(ctx context.Context, stopped <-chan struct{}) error {
 	joining, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -31,7 +31,7 @@ func (s *Session) leaveWhileJoining(ctx context.Context, stopped <-chan struct{}
 	}()
 
 	for {
-		ended := joining.Err() != nil
+		ended := joining.Err() != nil // read first, so that an ID that arrives at the very end is not missed
 		if id, _ := s.client.GroupMetadata(); id != "" {
 			return s.sendLeave(ctx, id)
 		}

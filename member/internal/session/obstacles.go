@@ -18,7 +18,8 @@ import (
 // while no broker is reachable or the group has no coordinator, and does not join for topics that do
 // not exist. Later problems cause a Lost event instead.
 func (s *Session) reportObstacles(ctx context.Context) {
-	reported, took := "", time.Duration(0)
+	reported := ""
+	took := time.Duration(0)
 	for joined := false; !joined; {
 		if !xsync.Sleep(ctx, max(s.settings.Heartbeat, took)) {
 			return
@@ -46,7 +47,8 @@ func (s *Session) reportObstacles(ctx context.Context) {
 
 // findObstacle returns why the client cannot try to join, or nil.
 func (s *Session) findObstacle(ctx context.Context) error {
-	topics, patterns := s.cfg.Topics, kgox.Value[bool](s.client, kgo.ConsumeRegex)
+	topics := s.cfg.Topics
+	patterns := kgox.Value[bool](s.client, kgo.ConsumeRegex)
 	if patterns {
 		topics = nil
 	}

@@ -55,7 +55,8 @@ func (s *Session) pollAfterJoins(ctx context.Context) {
 			left = pollsPerInterval * 3 / 2
 		case <-due:
 			// In an outage, extra heartbeats would bypass kgo's backoff and use up its retries.
-			if left--; !s.heartbeats.Failing() {
+			left--
+			if !s.heartbeats.Failing() {
 				s.client.ForceRebalance() // with KIP-848, this only sends a heartbeat
 			}
 		}

@@ -30,7 +30,10 @@ func (s *Session) awaitClassicRebalance() {
 	for {
 		group, err := request.DescribeGroup(ctx, s.cfg.Channel)
 		rebalancing := err == nil && (group.State == "PreparingRebalance" || group.State == "CompletingRebalance")
-		if !rebalancing && !kerr.IsRetriable(err) || !xsync.Sleep(ctx, classicPollInterval) {
+		if !rebalancing && !kerr.IsRetriable(err) {
+			return
+		}
+		if !xsync.Sleep(ctx, classicPollInterval) {
 			return
 		}
 	}

@@ -107,7 +107,8 @@ func New(cfg Config) *Session {
 			cfg.Events.Emit(events.Event{Kind: events.Fenced, Err: cause})
 		},
 		func(first bool) {
-			if cfg.Resumed(); !first {
+			cfg.Resumed()
+			if !first {
 				cfg.Events.Emit(events.Event{Kind: events.Acknowledged})
 			}
 		})
@@ -185,7 +186,9 @@ func (s *Session) Assigned(apply func(), owned func() []assign.TopicPartitions) 
 
 	s.mu.Lock()
 	was := s.joined
-	s.joined, s.lost, s.rejections = true, nil, xsync.Throttle{}
+	s.joined = true
+	s.lost = nil
+	s.rejections = xsync.Throttle{}
 	s.duplicate.admit(id)
 	a.Settings.Session, _ = s.timeoutBoundsLocked()
 	s.keeper.Admit(a)
@@ -236,7 +239,8 @@ func (s *Session) End(cause error) (was bool) {
 	if was || s.lost == nil || cause != lease.ErrLost { // a bare ErrLost must not replace a specific cause
 		s.lost = cause
 	}
-	s.joined, s.unconfirmed = false, nil
+	s.joined = false
+	s.unconfirmed = nil
 	s.keeper.Reset()
 	return was
 }
@@ -244,8 +248,11 @@ func (s *Session) End(cause error) (was bool) {
 // HasReported reports whether a Lost event covers a group error that a poll returned. With KIP-848,
 // kgo also returns persistent heartbeat failures, while it keeps its membership.
 func (s *Session) HasReported(err error) bool {
+	if s.cfg.Classic != nil {
+		return true
+	}
 	last := s.groupErr.Load()
-	return s.cfg.Classic != nil || last != nil && errors.Is(err, *last)
+	return last != nil && errors.Is(err, *last)
 }
 
 // CheckSync rejects a classic follower's assignment if the member may have been evicted unnoticed.
@@ -256,7 +263,11 @@ func (s *Session) HasReported(err error) bool {
 // and rejoin. Leaving would not do: a delayed LeaveGroup could evict the member after it has rejoined.
 func (s *Session) CheckSync() error {
 	l, suspended := s.keeper.Current()
-	if l == nil || suspended == lease.ErrUnconfirmed || suspended == nil && !l.Expired(time.Now()) {
+	if l == nil || suspended == lease.ErrUnconfirmed {
+		return nil
+	}
+	leaseEnded := suspended != nil || l.Expired(time.Now())
+	if !leaseEnded {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), s.settings.Session/2)

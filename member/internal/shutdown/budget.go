@@ -47,10 +47,10 @@ type Budget struct {
 
 	mu        sync.Mutex
 	deadlines Deadlines
-	cancel    [3]context.CancelFunc
+	cancel    struct{ drain, abandon, commit context.CancelFunc }
 	timers    []*time.Timer // nil before Begin
 	requested time.Time     // when the shutdown was last requested
-	final     bool
+	closing   bool
 }
 
 // NewBudget returns a budget for shutdowns that take at most timeout.
@@ -65,9 +65,9 @@ func (b *Budget) renewLocked() {
 		t.Stop()
 	}
 	b.timers = nil
-	for i, ctx := range []*context.Context{&b.deadlines.Drain, &b.deadlines.Abandon, &b.deadlines.Commit} {
-		*ctx, b.cancel[i] = context.WithCancel(context.Background())
-	}
+	b.deadlines.Drain, b.cancel.drain = context.WithCancel(context.Background())
+	b.deadlines.Abandon, b.cancel.abandon = context.WithCancel(context.Background())
+	b.deadlines.Commit, b.cancel.commit = context.WithCancel(context.Background())
 }
 
 // Deadlines returns the deadlines of the current or next shutdown.
@@ -88,7 +88,7 @@ func (b *Budget) RunStarted() {
 func (b *Budget) RunFinished() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !b.final {
+	if !b.closing {
 		b.renewLocked()
 	}
 }
@@ -107,23 +107,26 @@ func (b *Budget) BeginHandOver(warmUp time.Duration) time.Duration {
 func (b *Budget) Begin() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if now := time.Now(); now.Sub(b.requested) > b.timeout || now.Before(b.requested) {
+	now := time.Now()
+	outdated := now.Sub(b.requested) > b.timeout
+	warmUpEndedEarly := now.Before(b.requested) // see BeginHandOver
+	if outdated || warmUpEndedEarly {
 		b.requested = now
 	}
 	if b.timers != nil {
 		return
 	}
 	b.timers = []*time.Timer{
-		time.AfterFunc(b.leftLocked(drainShare, 0), b.cancel[0]),
-		time.AfterFunc(b.leftLocked(abandonShare, 0), b.cancel[1]),
-		time.AfterFunc(b.leftLocked(commitShare, commitShare-abandonShare), b.cancel[2]), // for offsets that the last run could not commit
+		time.AfterFunc(b.leftLocked(drainShare, 0), b.cancel.drain),
+		time.AfterFunc(b.leftLocked(abandonShare, 0), b.cancel.abandon),
+		time.AfterFunc(b.leftLocked(commitShare, commitShare-abandonShare), b.cancel.commit), // for offsets that the last run could not commit
 	}
 }
 
 // BeginClose is Begin for the member's last shutdown.
 func (b *Budget) BeginClose() {
 	b.mu.Lock()
-	b.final = true
+	b.closing = true
 	b.mu.Unlock()
 	b.Begin()
 }

@@ -67,7 +67,8 @@ func (r *Resolver) Resolve(ctx context.Context, offsets map[kgox.TopicPartition]
 		if o.At == kgox.AtEnd && r.sizes.isNew(ctx, tp) {
 			o = kgox.OffsetParts{At: kgox.AtStart}
 		}
-		if relative[tp] = o; o.ByTime {
+		relative[tp] = o
+		if o.ByTime {
 			byTimestamp[o.At] = append(byTimestamp[o.At], tp)
 		}
 	}
@@ -114,7 +115,8 @@ func (r *Resolver) outOfRange(ctx context.Context, tp kgox.TopicPartition, at kg
 	if r.resets {
 		if next, known := r.resetOffset(ctx, tp, at, log); known {
 			result = resolved(next, log)
-			if gap.Next = next; gap.Deleted {
+			gap.Next = next
+			if gap.Deleted {
 				gap.Records = next - at.Offset
 			}
 		}

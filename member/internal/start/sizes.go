@@ -142,6 +142,7 @@ func (r *Resolver) Recreated(topic string) (first bool) {
 	r.sizes.mu.Lock()
 	defer r.sizes.mu.Unlock()
 	delete(r.sizes.counts, topic)
-	first, r.sizes.recreated[topic] = !r.sizes.recreated[topic], true
+	first = !r.sizes.recreated[topic]
+	r.sizes.recreated[topic] = true
 	return first
 }

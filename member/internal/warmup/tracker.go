@@ -101,9 +101,11 @@ func (t *Tracker) update(wanted map[kgox.TopicPartition]int) (started map[kgox.T
 		if b == nil {
 			b = &batch{prepared: make(map[kgox.TopicPartition]bool), since: time.Now()}
 			b.timer = time.AfterFunc(t.cfg.Timeout, func() { t.change(b, func() { b.expired = true }) })
-			byOwner[owner], t.batches = b, append(t.batches, b)
+			byOwner[owner] = b
+			t.batches = append(t.batches, b)
 		}
-		b.prepared[tp], started[tp] = false, b
+		b.prepared[tp] = false
+		started[tp] = b
 	}
 	return started
 }
@@ -144,7 +146,8 @@ func (t *Tracker) markPrepared(b *batch, tp kgox.TopicPartition) {
 func (t *Tracker) change(b *batch, apply func()) {
 	var failing map[kgox.TopicPartition]bool
 	t.mu.Lock()
-	if apply(); b.expired { // until then, it makes no difference
+	apply()
+	if b.expired { // failures matter only after expiry
 		t.mu.Unlock()
 		failing = t.cfg.Failing()
 		t.mu.Lock()
@@ -159,7 +162,8 @@ func (t *Tracker) change(b *batch, apply func()) {
 // finish marks the batch ready if it is fully prepared and settled, or has expired and is not failing. It
 // returns the reason to rejoin, or "".
 func (b *batch) finish(failing map[kgox.TopicPartition]bool) (reason string) {
-	if b.ready || b.settling != nil && !b.expired || b.fails(failing) {
+	stillSettling := b.settling != nil && !b.expired
+	if b.ready || stillSettling || b.fails(failing) {
 		return ""
 	}
 	reason = readyReason

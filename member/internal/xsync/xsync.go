@@ -102,7 +102,8 @@ type Throttle struct {
 
 // Allow reports whether to report err now.
 func (t *Throttle) Allow(err error) bool {
-	now, text := time.Now(), err.Error()
+	now := time.Now()
+	text := err.Error()
 	since := now.Sub(t.at)
 	if !t.at.IsZero() && since < RepeatInterval && (text == t.text || since < changeInterval) {
 		return false
