@@ -2,12 +2,9 @@ package inspect_test
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
-	"sync"
 	"testing"
 	"time"
 
@@ -18,47 +15,6 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
-
-// faulty is a connection that handles one request type by hanging, closing or returning garbage.
-type faulty struct {
-	net.Conn
-	key   int16
-	fault string
-
-	mu      sync.Mutex
-	garbage []byte
-}
-
-func (f *faulty) Write(request []byte) (int, error) {
-	if len(request) < 12 || int16(binary.BigEndian.Uint16(request[4:])) != f.key {
-		return f.Conn.Write(request)
-	}
-	switch f.fault {
-	case "closes":
-		f.Conn.Close()
-	case "sends garbage":
-		f.mu.Lock()
-		f.garbage = append([]byte{0, 0, 0, 28}, request[8:12]...) // size and correlation ID
-		for len(f.garbage) < 32 {
-			f.garbage = append(f.garbage, 0xff)
-		}
-		f.mu.Unlock()
-	}
-	return len(request), nil
-}
-
-func (f *faulty) Read(p []byte) (int, error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if len(f.garbage) > 0 {
-		n := copy(p, f.garbage)
-		f.garbage = f.garbage[n:]
-		return n, nil
-	}
-	f.mu.Unlock()
-	defer f.mu.Lock()
-	return f.Conn.Read(p)
-}
 
 // If one request type fails, the results of the others are still returned in time, with the reason.
 func TestFaultInOneRequestType(t *testing.T) {
@@ -135,7 +91,7 @@ func TestFaultInOneRequestType(t *testing.T) {
 		{"OffsetsLog", kmsg.ListOffsets, "nothing", false, history},
 		{"OffsetsLog", kmsg.Fetch, "0 entries, complete: false", false, history},
 	} {
-		for _, fault := range []string{"is late", "closes", "sends garbage"} {
+		for _, fault := range []kafkatest.Fault{kafkatest.Ignores, kafkatest.Closes, kafkatest.SendsGarbage} {
 			t.Run(fmt.Sprintf("%s, a broker %s at %s", test.view, fault, test.key.Name()), func(t *testing.T) {
 				t.Parallel()
 				kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -145,14 +101,9 @@ func TestFaultInOneRequestType(t *testing.T) {
 					joinGroup(t, fake, "modern", 1, kgo.ServerSideBalancer())
 					commit(t, fake, "empty", "orders", 0)
 					writeLog(t, fake, "classic", commitRecord("classic", 1))
-					dial := func(ctx context.Context, network, address string) (net.Conn, error) {
-						conn, err := fake.Dial(ctx, network, address)
-						if err != nil {
-							return nil, err
-						}
-						return &faulty{Conn: conn, key: int16(test.key), fault: fault}, nil
-					}
-					client, err := kgo.NewClient(fake.Client(kgo.Dialer(dial))...)
+					brokers := &kafkatest.Misbehaving{Network: fake.Dial, Key: test.key, Fault: fault}
+					brokers.Begin()
+					client, err := kgo.NewClient(fake.Client(kgo.Dialer(brokers.Dial))...)
 					if err != nil {
 						t.Fatal(err)
 					}

@@ -2,6 +2,7 @@ package inspect_test
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -118,4 +119,69 @@ func TestResponsesWithRandomBytes(t *testing.T) {
 		}
 		t.Log("responses corrupted:" + reported)
 	})
+}
+
+// Corrupt responses must not cause a panic, a missed deadline, or a result that fails JSON
+// encoding.
+func TestResponsesWithFlippedBytes(t *testing.T) {
+	views := map[string]func(context.Context, *inspect.Inspector) (any, error){
+		"Controller": func(ctx context.Context, in *inspect.Inspector) (any, error) { return in.Controller(ctx) },
+		"Brokers":    func(ctx context.Context, in *inspect.Inspector) (any, error) { return in.Brokers(ctx) },
+		"Partitions": func(ctx context.Context, in *inspect.Inspector) (any, error) { return in.Partitions(ctx) },
+		"Topic": func(ctx context.Context, in *inspect.Inspector) (any, error) {
+			return in.Partitions(ctx, "orders", "no")
+		},
+		"Coordinators": func(ctx context.Context, in *inspect.Inspector) (any, error) {
+			return in.Coordinators(ctx, "a", "b", "c")
+		},
+		"DescribeGroups": func(ctx context.Context, in *inspect.Inspector) (any, error) {
+			return in.DescribeGroups(ctx, inspect.GroupDetails{Log: true, Lag: true}, "classic", "modern", "empty", "none")
+		},
+		"all groups": func(ctx context.Context, in *inspect.Inspector) (any, error) {
+			return in.DescribeGroups(ctx, inspect.GroupDetails{Log: true, Lag: true})
+		},
+		"OffsetsLog": func(ctx context.Context, in *inspect.Inspector) (any, error) {
+			return in.OffsetsLog(ctx, "classic", inspect.LogRange{})
+		},
+	}
+	const allowed = 5 * time.Second
+	for name, view := range views {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			kafkatest.InVirtualTime(t, func(t *testing.T) {
+				fake := newFake(t, kfake.SeedTopics(2, "orders"), kfake.SeedTopics(50, offsetsTopic))
+				kafkatest.ServeQuorum(t, fake, quorumResponse(nil))
+				joinGroup(t, fake, "classic", 1)
+				joinGroup(t, fake, "modern", 1, kgo.ServerSideBalancer())
+				commit(t, fake, "empty", "orders", 0, 1)
+				writeLog(t, fake, "classic", commitRecord("classic", 1), commitRecord("classic", 2))
+				brokers := &kafkatest.Misbehaving{Network: fake.Dial, Key: kafkatest.AfterHandshake, Fault: kafkatest.FlipsBytes}
+				brokers.Begin()
+				for seed := range uint64(12) {
+					dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+						return brokers.DialRandom(ctx, network, address, rand.New(rand.NewPCG(seed, 7)))
+					}
+					client, err := kgo.NewClient(fake.Client(kgo.Dialer(dial), kgo.RequestRetries(1))...)
+					if err != nil {
+						t.Fatal(err)
+					}
+					ctx, cancel := context.WithTimeout(t.Context(), allowed)
+					start := time.Now()
+					answer, err := view(ctx, inspect.New(client, inspect.LogBudget(0, 0, allowed)))
+					if took := time.Since(start); took > allowed {
+						t.Errorf("seed %d: took %v, want at most %v", seed, took, allowed)
+					}
+					cancel()
+					client.Close()
+					if _, err := json.Marshal(answer); err != nil {
+						t.Errorf("seed %d: encoding the answer: %v", seed, err)
+					}
+					_ = fmt.Sprint(err)
+				}
+				if brokers.Hits() == 0 {
+					t.Error("got no corrupted response, want at least one")
+				}
+			})
+		})
+	}
 }

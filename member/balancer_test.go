@@ -16,12 +16,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
 // A plainClient is a kgo client that records its partitions.
 type plainClient struct {
+	revoked capture.Counter[int32]
+
 	mu    sync.Mutex
 	owned map[int32]bool
 }
@@ -34,6 +37,9 @@ func startPlainClient(t *testing.T, kafka *membertest.Kafka, balancer kgo.GroupB
 			defer c.mu.Unlock()
 			for _, p := range partitions["t"] {
 				c.owned[p] = owned
+				if !owned {
+					c.revoked.Add(p)
+				}
 			}
 		}
 	}
@@ -196,4 +202,28 @@ func TestAPartialAssignorLeavesPartitionsUnassigned(t *testing.T) {
 			t.Errorf("the member owns %d partitions, want 1", len(m.Partitions()))
 		}
 	})
+}
+
+func TestBalancerEagerRevokesAllPartitionsInARebalance(t *testing.T) {
+	for name, c := range map[string]struct {
+		opts    []member.BalancerOption
+		revoked int
+	}{
+		"default": {nil, 2},
+		"eager":   {[]member.BalancerOption{member.BalancerEager()}, 4},
+	} {
+		t.Run(name, func(t *testing.T) {
+			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+				kafka.CreateTopic("t", 4)
+				first := startPlainClient(t, kafka, member.Balancer(assign.Balanced{}, c.opts...))
+				second := startPlainClient(t, kafka, member.Balancer(assign.Balanced{}, c.opts...))
+				if got := first.revoked.Distinct(); got != c.revoked {
+					t.Errorf("the first client revoked %d partitions, want %d", got, c.revoked)
+				}
+				if first.count() != 2 || second.count() != 2 {
+					t.Errorf("the clients have %d and %d partitions, want 2 each", first.count(), second.count())
+				}
+			})
+		})
+	}
 }

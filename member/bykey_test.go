@@ -318,12 +318,12 @@ func TestAStalledRecordMovesItsPartition(t *testing.T) {
 			}
 		}
 		startRun(t, cluster, configure, func(_ context.Context, records []*kgo.Record) error { second.add(records); return nil })
-		eventually(t, "the second member handles 7 records", func() bool { return second.total() == 7 })
+		eventually(t, "the second member handles 7 records", func() bool { return second.Distinct() == 7 })
 		if n := len(a.all(member.EventAbandoned)); n != 2 {
 			t.Errorf("%d handlers were abandoned, want 2", n)
 		}
-		if first.total() != 8 || second.seen[0][3] != 1 {
-			t.Errorf("the first member handled %d records, want 8; the second handled %v, want offsets 3 and up", first.total(), second.seen)
+		if first.Distinct() != 8 || second.Count(0, 3) != 1 {
+			t.Errorf("the first member handled %d records, want 8; the second handled %v, want offsets 3 and up", first.Distinct(), second.Counts())
 		}
 	})
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"slices"
 	"sync"
 	"syscall"
 	"testing"
@@ -14,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/internal/events"
@@ -46,27 +46,18 @@ func refuse(_ context.Context, network, _ string) (net.Conn, error) {
 
 // recorder keeps the events of one member.
 type recorder struct {
-	mu     sync.Mutex
-	events []member.Event
+	events capture.Events[member.Event]
 }
 
 func (r *recorder) add(e member.Event) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.events = append(r.events, e)
-}
-
-func (r *recorder) copied() []member.Event {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return slices.Clone(r.events)
+	r.events.Add(e)
 }
 
 // checkStates checks that the events form a chain of allowed transitions that ends in StateClosed.
 func (r *recorder) checkStates(t *testing.T) {
 	t.Helper()
 	state := member.StateJoining
-	for i, e := range r.copied() {
+	for i, e := range r.events.All() {
 		if e.From != state || e.State != e.From && !events.CanChange(events.State(e.From), events.State(e.State)) {
 			t.Errorf("event %d (%s) changes the state from %s to %s, want an allowed transition from %s", i, e.Kind, e.From, e.State, state)
 		}
@@ -80,22 +71,14 @@ func (r *recorder) checkStates(t *testing.T) {
 // kinds lists the kinds of all events, in order.
 func (r *recorder) kinds() []member.EventKind {
 	var kinds []member.EventKind
-	for _, e := range r.copied() {
+	for _, e := range r.events.All() {
 		kinds = append(kinds, e.Kind)
 	}
 	return kinds
 }
 
 func (r *recorder) all(kind member.EventKind) []member.Event {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	var found []member.Event
-	for _, e := range r.events {
-		if e.Kind == kind {
-			found = append(found, e)
-		}
-	}
-	return found
+	return r.events.Where(func(e member.Event) bool { return e.Kind == kind })
 }
 
 // assigned returns the member's latest assignment, and whether it has received one.
@@ -145,7 +128,7 @@ func newMember(t *testing.T, cluster *kafkatest.Cluster, cfg member.HooksConfig,
 		m.close()
 		m.checkStates(t)
 		if t.Failed() {
-			for _, e := range m.copied() {
+			for _, e := range m.events.All() {
 				t.Logf("%s %s gen %d %s (%s) %v %v", e.Time.Format("05.000"), e.Member, e.Generation, e.Kind, e.State, e.Assigned, e.Err)
 			}
 		}
@@ -203,45 +186,6 @@ func produce(t *testing.T, cluster *kafkatest.Cluster, partitions, records int) 
 		}
 		if err := client.ProduceSync(t.Context(), all...).FirstErr(); err != nil {
 			t.Fatal(err)
-		}
-	}
-}
-
-// A tally counts how often each record was handled.
-type tally struct {
-	mu      sync.Mutex
-	handled map[string]int
-}
-
-// slowly handles a record in 5 ms.
-func (c *tally) slowly(ctx context.Context, record *kgo.Record) error {
-	select {
-	case <-time.After(5 * time.Millisecond): // work
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.handled == nil {
-		c.handled = make(map[string]int)
-	}
-	c.handled[fmt.Sprintf("%d/%d", record.Partition, record.Offset)]++
-	return nil
-}
-
-func (c *tally) len() int {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return len(c.handled)
-}
-
-func (c *tally) checkOnce(t *testing.T) {
-	t.Helper()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for record, n := range c.handled {
-		if n != 1 {
-			t.Errorf("record %s was handled %d times, want once", record, n)
 		}
 	}
 }

@@ -49,7 +49,7 @@ func TestAssignmentsOfAnotherVersionAreAccepted(t *testing.T) {
 				}, ignore, kgo.FetchMaxWait(5*time.Second),
 					kgo.SessionTimeout(45*time.Second), kgo.HeartbeatInterval(3*time.Second), kgo.RebalanceTimeout(time.Minute))
 				time.Sleep(2 * time.Minute)
-				rebalances := len(slices.DeleteFunc(r.copied(), func(e member.Event) bool { return e.Kind != member.EventAssigned }))
+				rebalances := len(slices.DeleteFunc(r.events.All(), func(e member.Event) bool { return e.Kind != member.EventAssigned }))
 				if has := len(r.Partitions()); has != test.partitions || rebalances > test.rebalances {
 					t.Errorf("the member has %d partitions after %d rebalances, want %d after at most %d", has, rebalances, test.partitions, test.rebalances)
 				}

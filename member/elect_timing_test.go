@@ -1,11 +1,8 @@
 package member_test
 
 import (
-	"context"
 	"errors"
-	"net"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -13,9 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/groupkit/groupkit/member"
-
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/member"
 )
 
 // The default timeouts of a candidate.
@@ -24,19 +20,6 @@ const (
 	timedRebalance = 3 * timedSession
 	timedInterval  = 500 * time.Millisecond
 )
-
-// silenced is a connection that drops all writes once it is cut.
-type silenced struct {
-	net.Conn
-	cut *atomic.Bool
-}
-
-func (s silenced) Write(p []byte) (int, error) {
-	if s.cut.Load() {
-		return len(p), nil
-	}
-	return s.Conn.Write(p)
-}
 
 // A disconnected leader stops nine tenths of a session after its last acknowledged heartbeat. Its successor
 // starts a whole session after that heartbeat, plus up to one heartbeat interval, plus TakeoverDelay.
@@ -57,16 +40,14 @@ func TestFailoverTimeAfterACrash(t *testing.T) {
 				return nil, nil, false
 			})
 			cfg := member.ElectionConfig{SessionTimeout: timedSession, HeartbeatInterval: timedInterval, TakeoverDelay: delay}
-			cutOff, cut := cfg, new(atomic.Bool)
-			cutOff.Client = []kgo.Opt{kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
-				conn, err := cluster.Dial(ctx, network, address)
-				return silenced{conn, cut}, err
-			})}
+			link := cluster.NewLink(t)
+			cutOff := cfg
+			cutOff.Client = []kgo.Opt{kgo.Dialer(link.Dial)}
 			a := stand(t, cluster, cutOff)
 			time.Sleep(delay + timedInterval/2)
 			b := stand(t, cluster, cfg)
 			time.Sleep(4 * timedInterval)
-			cut.Store(true)
+			link.LoseRequests(true)
 			time.Sleep(2*timedSession + delay)
 
 			ended, began := a.all(member.EventResigned), b.all(member.EventLeading)

@@ -5,10 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/testutil/greynet"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 	"github.com/groupkit/groupkit/member"
@@ -46,21 +45,9 @@ type simulation struct {
 // A simulatedCandidate is a candidate in a simulation.
 type simulatedCandidate struct {
 	*testCandidate
-	cut       atomic.Bool
+	link      *greynet.Link
 	priority  int32
 	takesOver bool
-}
-
-// late is a connection with random read latency.
-type late struct {
-	silenced
-	random *rand.Rand
-}
-
-func (l late) Read(p []byte) (int, error) {
-	n, err := l.silenced.Read(p)
-	time.Sleep(upTo(l.random, 20*time.Millisecond))
-	return n, err
 }
 
 // upTo returns a duration below the given one.
@@ -123,12 +110,11 @@ func (w *simulation) lead(ctx context.Context, term member.Term) error {
 func (w *simulation) start() {
 	w.started++
 	c := &simulatedCandidate{priority: int32(w.random.IntN(3)), takesOver: w.random.IntN(4) > 0}
+	c.link = w.cluster.NewLink(w.t)
+	c.link.SetLatency(upTo(w.others, 10*time.Millisecond), 30*time.Millisecond)
 	c.testCandidate = stand(w.t, w.cluster, member.ElectionConfig{
-		Client: []kgo.Opt{kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
-			conn, err := w.cluster.Dial(ctx, network, address)
-			return late{silenced{conn, &c.cut}, w.others}, err
-		})},
-		Lead: w.lead, Priority: c.priority, NoTakeover: !c.takesOver, Observer: w.random.IntN(4) == 0,
+		Client: []kgo.Opt{kgo.Dialer(c.link.Dial)},
+		Lead:   w.lead, Priority: c.priority, NoTakeover: !c.takesOver, Observer: w.random.IntN(4) == 0,
 		Payload:        fmt.Append(nil, w.started),
 		SessionTimeout: timedSession, HeartbeatInterval: timedInterval,
 	})
@@ -199,7 +185,7 @@ func (w *simulation) step() {
 // fail injects a random fault.
 func (w *simulation) fail(c *simulatedCandidate) {
 	if w.random.IntN(2) == 0 {
-		c.cut.Store(!c.cut.Load())
+		c.link.LoseRequests(!c.link.LosesRequests())
 		return
 	}
 	keys := []kmsg.Key{kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.LeaveGroup, kmsg.FindCoordinator}
@@ -235,11 +221,11 @@ func (w *simulation) settle() {
 	w.clean = false
 	w.mu.Unlock()
 	for _, c := range w.candidates {
-		c.cut.Store(true)
+		c.link.LoseRequests(true)
 	}
 	time.Sleep(4 * timedRebalance)
 	for _, c := range w.candidates {
-		c.cut.Store(false)
+		c.link.LoseRequests(false)
 	}
 	time.Sleep(4 * timedRebalance)
 	synctest.Wait()

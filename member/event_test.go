@@ -60,7 +60,7 @@ func TestEventsAreLogged(t *testing.T) {
 			}
 			logged[one.Msg] = append(logged[one.Msg], one)
 		}
-		for _, e := range r.copied() {
+		for _, e := range r.events.All() {
 			of := logged["group member "+string(e.Kind)]
 			if len(of) == 0 {
 				t.Errorf("got no log record for a %s event, want one", e.Kind)
@@ -110,7 +110,7 @@ func TestEventsOfElectionsAreLogged(t *testing.T) {
 		c.close(t)
 		log.mu.Lock()
 		defer log.mu.Unlock()
-		pending := c.copied()
+		pending := c.events.All()
 		for decoder := json.NewDecoder(&log.Buffer); decoder.More(); pending = pending[1:] {
 			var one struct {
 				Msg, Group, Member, ClientID         string

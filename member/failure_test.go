@@ -70,8 +70,8 @@ func TestACallThatFailsAfterFullProgressIsNotRetried(t *testing.T) {
 					return end()
 				})
 				committedAt(t, r, 3)
-				if book.total() != 3 {
-					t.Errorf("%d records were handled, want 3", book.total())
+				if book.Distinct() != 3 {
+					t.Errorf("%d records were handled, want 3", book.Distinct())
 				}
 				if failed := r.all(member.EventHandlerFailed); len(failed) < 2 || failed[0].Records != 0 || !strings.Contains(failed[0].Err.Error(), errBad.Error()) {
 					t.Errorf("got %+v, want at least 2 failures with the handler's error and no records", failed)

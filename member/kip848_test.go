@@ -43,10 +43,10 @@ func TestOnKIP848HandlersAreDrainedAndCommitted(t *testing.T) {
 		const partitions, perPartition = 4, 40
 		cluster := fakeCluster848(t, partitions)
 		produce(t, cluster, partitions, perPartition)
-		var handled tally
+		var handled ledger
 		slow := member.Each(handled.slowly)
 		first := startRun(t, cluster, onKIP848, slow)
-		eventually(t, "records are handled", func() bool { return handled.len() > 5 })
+		eventually(t, "records are handled", func() bool { return handled.Distinct() > 5 })
 		if h := first.Health(); h.State != member.HealthWorking || h.Owned != partitions {
 			t.Errorf("health is %v, want working with %d partitions", h, partitions)
 		}
@@ -60,7 +60,7 @@ func TestOnKIP848HandlersAreDrainedAndCommitted(t *testing.T) {
 		if e := first.await(t, member.EventRevoked); len(e.Assigned) == 0 {
 			t.Errorf("got %+v, want revoked partitions", e)
 		}
-		eventually(t, "all records are handled", func() bool { return handled.len() == partitions*perPartition })
+		eventually(t, "all records are handled", func() bool { return handled.Distinct() == partitions*perPartition })
 		shut(t, first.Member)
 		shut(t, second.Member)
 		second.closedAfter(t, member.EventRevoked)

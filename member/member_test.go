@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 	"github.com/groupkit/groupkit/member"
@@ -52,32 +53,31 @@ func shut(t *testing.T, m *member.Member) {
 
 // ledger counts how often any member handled each record.
 type ledger struct {
-	mu   sync.Mutex
-	seen map[int32]map[int64]int
+	capture.Records
 }
 
 func (l *ledger) add(records []*kgo.Record) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.seen == nil {
-		l.seen = make(map[int32]map[int64]int)
-	}
-	for _, r := range records {
-		if l.seen[r.Partition] == nil {
-			l.seen[r.Partition] = make(map[int64]int)
-		}
-		l.seen[r.Partition][r.Offset]++
-	}
+	l.Add(records...)
 }
 
-// total counts the distinct records that were handled.
-func (l *ledger) total() (n int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, offsets := range l.seen {
-		n += len(offsets)
+// slowly handles a record in 5 ms.
+func (l *ledger) slowly(ctx context.Context, record *kgo.Record) error {
+	select {
+	case <-time.After(5 * time.Millisecond): // work
+	case <-ctx.Done():
+		return ctx.Err()
 	}
-	return n
+	l.Add(record)
+	return nil
+}
+
+func (l *ledger) checkOnce(t *testing.T) {
+	t.Helper()
+	for record, n := range l.Counts() {
+		if n != 1 {
+			t.Errorf("record %+v was handled %d times, want once", record, n)
+		}
+	}
 }
 
 // check returns the committed offsets, and fails the test if one is past an unhandled record.
@@ -87,13 +87,12 @@ func (l *ledger) check(t *testing.T, client *kgo.Client) map[int32]int64 {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	handled := l.Counts()
 	committed := make(map[int32]int64)
 	offsets.Each(func(o kadm.OffsetResponse) {
 		committed[o.Partition] = o.At
 		for at := range o.At {
-			if l.seen[o.Partition][at] == 0 {
+			if handled[capture.Position{Partition: o.Partition, Offset: at}] == 0 {
 				t.Errorf("partition %d is committed to %d, want at most %d, which is unhandled", o.Partition, o.At, at)
 				return
 			}
@@ -151,7 +150,7 @@ func TestUnhandledRecordsAreNeitherCommittedNorLost(t *testing.T) {
 		defer cancel()
 		if err := next.Run(ctx, func(_ context.Context, records []*kgo.Record) error {
 			book.add(records)
-			if book.total() == partitions*perPartition {
+			if book.Distinct() == partitions*perPartition {
 				cancel()
 			}
 			return nil
@@ -191,7 +190,7 @@ func joinAndLeave(t *testing.T, random *rand.Rand, order member.Order) {
 						return errors.New("no")
 					}
 					book.add(records)
-					if book.total() == partitions*perPartition {
+					if book.Distinct() == partitions*perPartition {
 						cancel()
 					}
 					return nil
@@ -205,8 +204,8 @@ func joinAndLeave(t *testing.T, random *rand.Rand, order member.Order) {
 	running.Go(func() { consume(func() bool { return true }) })
 	running.Go(func() { consume(func() bool { return random.IntN(8) > 0 }) })
 	running.Wait()
-	if book.total() != partitions*perPartition {
-		t.Errorf("%d records were handled, want %d", book.total(), partitions*perPartition)
+	if book.Distinct() != partitions*perPartition {
+		t.Errorf("%d records were handled, want %d", book.Distinct(), partitions*perPartition)
 	}
 	m := newConsumer(t, cluster, nil)
 	book.check(t, m.Client())

@@ -42,7 +42,7 @@ func startRun(t *testing.T, cluster *kafkatest.Cluster, configure func(*member.C
 	go func() { r.done <- r.Run(ctx, handle) }()
 	t.Cleanup(func() {
 		if t.Failed() {
-			for _, e := range r.copied() {
+			for _, e := range r.events.All() {
 				t.Logf("%s %s gen %d %s %v %s[%d]@%d %v", e.Time.Format("05.000"), e.Member, e.Generation, e.Kind, e.Assigned, e.Topic, e.Partition, e.Offset, e.Err)
 			}
 		}
@@ -146,16 +146,16 @@ func TestASlowPartitionIsPausedAndBlocksNoOther(t *testing.T) {
 			book.add(records)
 			return nil
 		}, kgo.FetchMaxPartitionBytes(fetch))
-		eventually(t, "the other partition is handled", func() bool { return book.total() == perPartition })
+		eventually(t, "the other partition is handled", func() bool { return book.Distinct() == perPartition })
 		paused := func() []int32 { return r.Client().PauseFetchPartitions(nil)["t"] }
 		eventually(t, "the slow partition is paused", func() bool { return slices.Equal(paused(), []int32{0}) })
 		produce(t, cluster, partitions, 50) // the other partition continues
-		eventually(t, "the other partition is handled", func() bool { return book.total() == perPartition+50 })
+		eventually(t, "the other partition is handled", func() bool { return book.Distinct() == perPartition+50 })
 		if queued := r.Partitions()[0].Queued; queued*4 > buffer/partitions+fetch {
 			t.Errorf("%d records are queued, want at most the partition's share and one fetch", queued)
 		}
 		close(release)
-		eventually(t, "all records are handled", func() bool { return book.total() == partitions*(perPartition+50) })
+		eventually(t, "all records are handled", func() bool { return book.Distinct() == partitions*(perPartition+50) })
 		if len(paused()) > 0 {
 			t.Errorf("%v are still paused, want none", paused())
 		}
@@ -207,7 +207,7 @@ func TestTheFinalCommitIsSentDespiteEarlierErrors(t *testing.T) {
 			book.add(records)
 			return nil
 		})
-		eventually(t, "all records are handled", func() bool { return book.total() == 5 })
+		eventually(t, "all records are handled", func() bool { return book.Distinct() == 5 })
 		r.await(t, member.EventCommitFailed)
 		unknown.Remove()
 		shut(t, r.Member)
@@ -228,16 +228,16 @@ func TestHandlersAreDrainedAndCommittedBeforeARevocation(t *testing.T) {
 		const partitions, perPartition = 4, 30
 		cluster := fakeCluster(t, partitions)
 		produce(t, cluster, partitions, perPartition)
-		var handled tally
+		var handled ledger
 		slow := member.Each(handled.slowly)
 		first := startRun(t, cluster, nil, slow)
-		eventually(t, "records are handled", func() bool { return handled.len() > 5 })
+		eventually(t, "records are handled", func() bool { return handled.Distinct() > 5 })
 		second := startRun(t, cluster, nil, slow)
 		revoked := first.await(t, member.EventRevoked)
 		if len(revoked.Assigned) == 0 {
 			t.Errorf("got %+v, want it to list the revoked partitions", revoked)
 		}
-		eventually(t, "all records are handled", func() bool { return handled.len() == partitions*perPartition })
+		eventually(t, "all records are handled", func() bool { return handled.Distinct() == partitions*perPartition })
 		shut(t, first.Member)
 		shut(t, second.Member)
 		second.closedAfter(t, member.EventRevoked)
@@ -281,7 +281,7 @@ func TestAHandlerThatIgnoresItsContextIsAbandoned(t *testing.T) {
 		if err := <-cause; !errors.Is(err, member.ErrRevoked) {
 			t.Errorf("the context's cause is %v, want ErrRevoked", err)
 		}
-		eventually(t, "the next owner handles the records after the reported progress", func() bool { return book.total() == 3 })
+		eventually(t, "the next owner handles the records after the reported progress", func() bool { return book.Distinct() == 3 })
 		close(release)
 		shut(t, second.Member)
 		shut(t, first.Member)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member"
 )
@@ -114,6 +115,26 @@ func TestSetAnnounceRebalancesOnlyOnTheLeader(t *testing.T) {
 		eventually(t, "the leader announces itself", func() bool { return announced() == id })
 		leader.SetAnnounce(true)
 		leader.SetAnnounce(false)
+		eventually(t, "the announcement is withdrawn", func() bool { return announced() == "" })
+	})
+}
+
+func TestSetAnnounceOfHooksReachesFollowers(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		cluster := fakeCluster(t, 4)
+		leader := startMember(t, cluster, member.HooksConfig{})
+		eventually(t, "the first leads", leader.hooks.Leading)
+		follower := startMember(t, cluster, member.HooksConfig{})
+		settledOwners(t, 4, leader, follower)
+		announced := func() string { return capture.Last(follower.all(member.EventAssigned)).LeaderID }
+		if got := announced(); got != "" {
+			t.Fatalf("got the leader %q without Announce, want none", got)
+		}
+
+		id, _ := leader.client.GroupMetadata()
+		leader.hooks.SetAnnounce(true)
+		eventually(t, "the leader announces itself", func() bool { return announced() == id })
+		leader.hooks.SetAnnounce(false)
 		eventually(t, "the announcement is withdrawn", func() bool { return announced() == "" })
 	})
 }

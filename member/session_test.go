@@ -105,7 +105,7 @@ func testRecreated(t *testing.T, action member.RecreatedAction) {
 		}
 		return
 	}
-	eventually(t, "the new topic's records are handled", func() bool { return book.total() == 5 })
+	eventually(t, "the new topic's records are handled", func() bool { return book.Distinct() == 5 })
 	committedAt(t, r, 5)
 }
 

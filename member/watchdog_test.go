@@ -97,7 +97,7 @@ func stalledIsReleased(t *testing.T, onPlan func(context.Context, member.Rebalan
 	var book, other ledger
 	hang := func(book *ledger) member.Handler {
 		return func(ctx context.Context, records []*kgo.Record) error {
-			if string(records[0].Value) == "0/0" && book.total() >= 0 && book == &other {
+			if string(records[0].Value) == "0/0" && book.Distinct() >= 0 && book == &other {
 				<-release
 			}
 			book.add(records)
@@ -111,9 +111,7 @@ func stalledIsReleased(t *testing.T, onPlan func(context.Context, member.Rebalan
 	a.await(t, member.EventStalled)
 	b := startRun(t, cluster, configure, hang(&book))
 	eventually(t, "the second member handles partition 0", func() bool {
-		book.mu.Lock()
-		defer book.mu.Unlock()
-		return book.seen[0][0] == 1
+		return book.Count(0, 0) == 1
 	})
 	eventually(t, "each member owns half", func() bool { return a.Health().Owned == 2 && b.Health().Owned == 2 })
 	for _, p := range a.Partitions() {
@@ -166,7 +164,7 @@ func TestAMemberThatStallsLeaves(t *testing.T) {
 		var book ledger
 		next := startRun(t, cluster, nil, func(_ context.Context, records []*kgo.Record) error { book.add(records); return nil })
 		eventually(t, "the next member owns all partitions", func() bool { return next.Health().Owned == 2 })
-		eventually(t, "the next member handles partition 0", func() bool { book.mu.Lock(); defer book.mu.Unlock(); return len(book.seen[0]) == 3 })
+		eventually(t, "the next member handles partition 0", func() bool { return book.DistinctIn(0) == 3 })
 	})
 }
 
@@ -287,9 +285,7 @@ func TestAnAbandonedHandlerFreesItsSlot(t *testing.T) {
 							continue
 						}
 						owned++
-						book.mu.Lock()
-						handled := book.seen[p.Partition][0] > 0
-						book.mu.Unlock()
+						handled := book.Count(p.Partition, 0) > 0
 						if !handled {
 							return false
 						}
@@ -330,6 +326,6 @@ func TestAPartitionThatWaitsForAnAbandonedHandlerStalls(t *testing.T) {
 			t.Errorf("health is %+v, want stalled and unready with 1 partition", h)
 		}
 		close(release)
-		eventually(t, "all records are handled", func() bool { return book.total() == 3 && a.Health().Ready() })
+		eventually(t, "all records are handled", func() bool { return book.Distinct() == 3 && a.Health().Ready() })
 	})
 }

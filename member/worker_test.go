@@ -154,9 +154,7 @@ func TestNoPauseOutlastsAnAssignment(t *testing.T) {
 				r.await(t, member.EventLost)
 				unknown.Remove()
 				eventually(t, "all records are handled", func() bool {
-					book.mu.Lock()
-					defer book.mu.Unlock()
-					return len(book.seen[0]) == 20
+					return book.DistinctIn(0) == 20
 				})
 				if paused := r.Client().PauseFetchPartitions(nil); len(paused) > 0 {
 					t.Errorf("%v are still paused, want none", paused)

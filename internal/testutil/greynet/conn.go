@@ -88,7 +88,10 @@ func (c *Conn) send(frame []byte) {
 	l := c.link
 	key := kmsg.Key(binary.BigEndian.Uint16(frame))
 	now := time.Now()
-	queued := c.up.push(packet{frame: frame, key: key, sent: now, due: now.Add(l.delay())})
+	queued := 0
+	if !l.LosesRequests() {
+		queued = c.up.push(packet{frame: frame, key: key, sent: now, due: now.Add(l.delay())})
+	}
 	if l.Logf != nil {
 		c.logf("%s sent, %d queued", key.Name(), queued)
 	}

@@ -27,6 +27,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -48,6 +49,7 @@ type Link struct {
 	alive    context.Context // canceled by Close
 	close    context.CancelFunc
 	up, down wire
+	losing   atomic.Bool
 
 	mu                sync.Mutex
 	random            *rand.Rand
@@ -159,6 +161,13 @@ func (l *Link) Stall(d time.Duration) {
 	l.Up.Hold(d)
 	l.Down.Hold(d)
 }
+
+// LoseRequests sets whether requests are silently discarded as the client sends them. Dials succeed, and the
+// responses to earlier requests arrive.
+func (l *Link) LoseRequests(on bool) { l.losing.Store(on) }
+
+// LosesRequests returns the setting of [Link.LoseRequests].
+func (l *Link) LosesRequests() bool { return l.losing.Load() }
 
 // OnRequest sets a function that is called when it is a request's turn at the broker. Time that f takes is service
 // time. If f drops, resets or breaks the connection, the broker does not get the request. Calls for different

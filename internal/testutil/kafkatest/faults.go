@@ -30,11 +30,18 @@ const (
 	WrongCorrelation Fault = "sends the wrong correlation ID"
 	AbsurdCounts     Fault = "sends huge counts"
 	AbsurdSize       Fault = "announces a huge size"
+	// Ignores discards the request. Unlike NeverAnswers, it does not hold back later responses.
+	Ignores Fault = "ignores the request"
 	// RandomBytes mutates, truncates or replaces the response. The result may still be valid.
 	RandomBytes Fault = "sends random bytes"
+	// FlipsBytes changes one to three bytes of the response. The result may still be valid.
+	FlipsBytes Fault = "flips bytes"
 )
 
-// Faults returns all faults except RandomBytes.
+// AfterHandshake, as a [Misbehaving.Key], selects all request types except ApiVersions.
+const AfterHandshake kmsg.Key = -1
+
+// Faults returns all faults except Ignores, RandomBytes and FlipsBytes.
 func Faults() []Fault {
 	return []Fault{NeverAnswers, AnswersLate, Closes, SendsGarbage, Truncates, CutsOff, WrongCorrelation, AbsurdCounts, AbsurdSize}
 }
@@ -65,6 +72,14 @@ func (m *Misbehaving) End() { m.on.Store(false) }
 // Hits returns the number of affected requests.
 func (m *Misbehaving) Hits() int64 { return m.hits.Load() }
 
+func (m *Misbehaving) affects(key kmsg.Key) bool {
+	selected := key == m.Key
+	if m.Key == AfterHandshake {
+		selected = key != kmsg.ApiVersions
+	}
+	return selected && m.on.Load()
+}
+
 // Dial is for [kgo.Dialer].
 func (m *Misbehaving) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	conn, err := m.Network(ctx, network, address)
@@ -75,7 +90,7 @@ func (m *Misbehaving) Dial(ctx context.Context, network, address string) (net.Co
 	return &misbehavingConn{Conn: conn, of: m, bad: map[int32]bool{}}, nil
 }
 
-// DialRandom is Dial for RandomBytes. random must not be shared with other connections.
+// DialRandom is Dial for RandomBytes and FlipsBytes. random must not be shared with other connections.
 func (m *Misbehaving) DialRandom(ctx context.Context, network, address string, random *rand.Rand) (net.Conn, error) {
 	conn, err := m.Dial(ctx, network, address)
 	if bad, ok := conn.(*misbehavingConn); ok {
@@ -100,11 +115,14 @@ type misbehavingConn struct {
 
 // Write expects one whole request per call, which is how kgo writes.
 func (c *misbehavingConn) Write(request []byte) (int, error) {
-	if len(request) < 12 || !c.of.on.Load() || int16(binary.BigEndian.Uint16(request[4:])) != int16(c.of.Key) {
+	if len(request) < 12 || !c.of.affects(kmsg.Key(binary.BigEndian.Uint16(request[4:]))) {
 		return c.Conn.Write(request)
 	}
 	c.of.hits.Add(1)
-	if c.of.Fault == Closes {
+	switch c.of.Fault {
+	case Ignores:
+		return len(request), nil
+	case Closes:
 		c.Conn.Close()
 		return len(request), nil
 	}
@@ -167,6 +185,8 @@ func (c *misbehavingConn) readFrame() error {
 			binary.BigEndian.PutUint32(body, uint32(correlation+1))
 		case AbsurdSize:
 			announced = math.MaxInt32
+		case FlipsBytes:
+			flip(body[4:], 3, c.random)
 		case RandomBytes:
 			body = randomized(body, c.random)
 			announced = len(body)
@@ -208,12 +228,17 @@ func changed(body []byte, random *rand.Rand) []byte {
 		for range random.IntN(64) {
 			body = append(body, byte(random.Uint32()))
 		}
-	default: // change a few bytes, favoring boundary values of counts and lengths
-		for range 1 + random.IntN(8) {
-			if len(rest) > 0 {
-				rest[random.IntN(len(rest))] = []byte{0, 1, 0x7f, 0x80, 0xff, byte(random.Uint32())}[random.IntN(6)]
-			}
-		}
+	default:
+		flip(rest, 8, random)
 	}
 	return body
+}
+
+// flip changes up to limit bytes, favoring boundary values of counts and lengths.
+func flip(data []byte, limit int, random *rand.Rand) {
+	for range 1 + random.IntN(limit) {
+		if len(data) > 0 {
+			data[random.IntN(len(data))] = []byte{0, 1, 0x7f, 0x80, 0xff, byte(random.Uint32())}[random.IntN(6)]
+		}
+	}
 }

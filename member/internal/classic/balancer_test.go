@@ -10,6 +10,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
@@ -22,7 +23,7 @@ func TestTheEventsOfARebalanceComeInOrder(t *testing.T) {
 	l := newLeader(t, Config{})
 	l.rebalance(4, l.member("me"), unreadable)
 	var got []events.Kind
-	for _, e := range l.emitted {
+	for _, e := range l.emitted.All() {
 		got = append(got, e.Kind)
 	}
 	if want := []events.Kind{events.Joining, events.Elected, events.Isolated, events.Planned, events.Assigned}; !slices.Equal(got, want) {
@@ -133,7 +134,7 @@ func TestALeaderAnnouncesItselfOnlyWithAnnounce(t *testing.T) {
 		if on {
 			want = groupmeta.Announcement{Leader: "me", Reason: "forced: Announce changed; first"}
 		}
-		if e := follower.emitted[len(follower.emitted)-1]; e.Kind != events.Assigned || e.LeaderID != want.Leader || e.Reason != want.Reason {
+		if e := capture.Last(follower.emitted.All()); e.Kind != events.Assigned || e.LeaderID != want.Leader || e.Reason != want.Reason {
 			t.Errorf("Announce %t: the follower got %+v, want an Assigned event with %+v", on, e, want)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/leaktest"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
@@ -24,7 +25,7 @@ type leader struct {
 	t          *testing.T
 	balancer   *balancer
 	generation int32
-	emitted    []events.Event
+	emitted    capture.Events[events.Event]
 }
 
 // An owners map lists the partitions of topic "t" by member ID.
@@ -44,7 +45,7 @@ func newLeader(t *testing.T, cfg Config) *leader {
 	cfg.Protocols = []groupmeta.Protocol{cooperative, eager}
 	cfg.Events = events.New(events.Config{Logger: slog.New(slog.DiscardHandler), OnEvent: func(e events.Event) {
 		if e.Kind != events.Unattached { // from a timer's goroutine
-			l.emitted = append(l.emitted, e)
+			l.emitted.Add(e)
 		}
 	}})
 	l.Group = New(cfg)
@@ -139,13 +140,8 @@ func (l *leader) wantNoTerm() {
 	}
 }
 
-func (l *leader) eventsOf(kind events.Kind) (found []events.Event) {
-	for _, e := range l.emitted {
-		if e.Kind == kind {
-			found = append(found, e)
-		}
-	}
-	return found
+func (l *leader) eventsOf(kind events.Kind) []events.Event {
+	return l.emitted.Where(func(e events.Event) bool { return e.Kind == kind })
 }
 
 // planned returns the last Planned event.

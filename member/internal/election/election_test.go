@@ -168,9 +168,9 @@ func TestTakeoverDelayIsSkippedOnlyAfterAnAnnouncedEnd(t *testing.T) {
 		"Close":                   {end: leave},
 		"Resign during the delay": {end: resign, early: true, want: delay},
 		"Close during the delay":  {end: leave, early: true, want: delay},
-		"a crash":                 {end: func(_ *group, c *candidate) { c.cut.Store(true) }, noticed: session, want: delay},
+		"a crash":                 {end: func(_ *group, c *candidate) { c.link.LoseRequests(true) }, noticed: session, want: delay},
 		// The leader does not learn of its removal, and runs until its lease expires.
-		"a removal": {end: func(g *group, c *candidate) { c.cut.Store(true); g.remove(c) }, want: delay},
+		"a removal": {end: func(g *group, c *candidate) { c.link.LoseRequests(true); g.remove(c) }, want: delay},
 	} {
 		runInGroup(t, name, func(t *testing.T, g *group) {
 			a, b := g.stand("a", delayed), g.stand("b", delayed)

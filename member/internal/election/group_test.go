@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -20,6 +18,8 @@ import (
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
+	"github.com/groupkit/groupkit/internal/testutil/greynet"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member/internal/ballot"
 	"github.com/groupkit/groupkit/member/internal/events"
@@ -64,10 +64,8 @@ func pass(d time.Duration) {
 
 type candidate struct {
 	*Election
-	cut atomic.Bool // drops all its requests
-
-	mu     sync.Mutex
-	events []events.Event
+	link   *greynet.Link
+	events capture.Events[events.Event]
 }
 
 // stand starts a candidate with its name as the payload, and gives it time to join.
@@ -80,20 +78,13 @@ func (g *group) stand(name string, options ...func(*Config)) *candidate {
 
 func (g *group) start(name string, options ...func(*Config)) *candidate {
 	g.t.Helper()
-	c := new(candidate)
+	c := &candidate{link: g.NewLink(g.t)}
 	cfg := Config{
-		Client: g.Client(kgo.ClientID(name), kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
-			conn, err := g.Dial(ctx, network, address)
-			return cuttable{conn, &c.cut}, err
-		})),
+		Client:    g.Client(kgo.ClientID(name), kgo.Dialer(c.link.Dial)),
 		Settings:  kgox.Settings{Group: "e", Session: session, Rebalance: rebalance, Heartbeat: heartbeat},
 		Candidate: ballot.Candidate{Standing: true, TakesOver: true, Payload: []byte(name)},
 		Panicked:  func(in string, value any) error { panic(fmt.Sprint(in, ": ", value)) },
-		Events: events.New(events.Config{Logger: slog.New(slog.DiscardHandler), OnEvent: func(e events.Event) {
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			c.events = append(c.events, e)
-		}}),
+		Events:    events.New(events.Config{Logger: slog.New(slog.DiscardHandler), OnEvent: c.events.Add}),
 	}
 	slowLead(0)(&cfg)
 	for _, option := range options {
@@ -118,7 +109,7 @@ func (g *group) start(name string, options ...func(*Config)) *candidate {
 			g.t.Errorf("Close of %s returned %v in state %s, want nil and closed", name, err, state)
 		}
 		if g.t.Failed() {
-			for _, e := range c.events {
+			for _, e := range c.events.All() {
 				g.t.Log(name, e.Time.Format("04:05.000"), e.Generation, e.Kind, e.LeaderID, e.Err)
 			}
 		}
@@ -139,30 +130,12 @@ func slowLead(takes time.Duration) func(*Config) {
 
 func observer(cfg *Config) { cfg.Candidate.Standing = false }
 
-type cuttable struct {
-	net.Conn
-	cut *atomic.Bool
-}
-
-func (c cuttable) Write(p []byte) (int, error) {
-	if c.cut.Load() {
-		return len(p), nil
-	}
-	return c.Conn.Write(p)
-}
-
 func (c *candidate) all(kind events.Kind) []events.Event {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(c.events), func(e events.Event) bool { return e.Kind != kind })
+	return c.events.Where(func(e events.Event) bool { return e.Kind == kind })
 }
 
 // last returns the latest event of a kind, or the zero value.
-func (c *candidate) last(kind events.Kind) (last events.Event) {
-	for _, last = range c.all(kind) {
-	}
-	return last
-}
+func (c *candidate) last(kind events.Kind) events.Event { return capture.Last(c.all(kind)) }
 
 func (c *candidate) id() string       { return c.last(events.Assigned).Member }
 func (c *candidate) began() time.Time { return c.last(events.Leading).Time }

@@ -27,7 +27,7 @@ func TestADisconnectedLeaderStopsBeforeItsSuccessorStarts(t *testing.T) {
 			last := g.lastHeartbeat(a)
 			pass(heartbeat + into)
 			_, changed := a.Leader()
-			a.cut.Store(true)
+			a.link.LoseRequests(true)
 			pass(session + heartbeat)
 			within(t, "the former leader stopped", last(), a.ended(), session-margin, session-margin)
 			within(t, "the successor began", last(), b.began(), session, session+heartbeat)
@@ -35,7 +35,7 @@ func TestADisconnectedLeaderStopsBeforeItsSuccessorStarts(t *testing.T) {
 			if l, _ := a.Leader(); l.Member != "" || !xsync.Closed(changed) {
 				t.Errorf("the former leader reports %+v and a change %t, want a change to no leader", l, xsync.Closed(changed))
 			}
-			a.cut.Store(false)
+			a.link.LoseRequests(false)
 			pass(2 * rebalance) // its JoinGroup was dropped
 			wantLeader(t, b, a)
 		})
@@ -180,7 +180,7 @@ func TestALeaseCountsFromBeforeSyncGroup(t *testing.T) {
 		for from := time.Now(); !b.Leading() && time.Since(from) < session; {
 			pass(heartbeat / 2)
 		}
-		b.cut.Store(true)
+		b.link.LoseRequests(true)
 		pass(session)
 		within(t, "the follower's term ended", b.all(events.Syncing)[0].Time, b.ended(), session-margin, session-margin)
 	})

@@ -14,6 +14,7 @@ import (
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
@@ -30,7 +31,7 @@ type leader struct {
 	channel    *channel.Channel // may be nil
 	announce   func() bool      // may be nil
 	generation int32
-	events     []events.Event
+	events     capture.Events[events.Event]
 
 	adopted *Rebalance
 	reasons []string // for the next rebalance, as from Replan
@@ -72,7 +73,7 @@ func newPlanner(cfg Config, onEvent func(events.Event)) *Planner {
 // newLeader returns a leader that uses assign.Balanced cooperatively.
 func newLeader(t *testing.T, cfg Config) *leader {
 	l := &leader{t: t, protocol: cooperative(assign.Balanced{}), settings: settings}
-	l.planner = newPlanner(cfg, func(e events.Event) { l.events = append(l.events, e) })
+	l.planner = newPlanner(cfg, l.events.Add)
 	return l
 }
 
@@ -150,13 +151,8 @@ func (l *leader) sync(partitions int32, members ...joinedMember) map[string][]by
 	return sent
 }
 
-func (l *leader) eventsOf(kind events.Kind) (found []events.Event) {
-	for _, e := range l.events {
-		if e.Kind == kind {
-			found = append(found, e)
-		}
-	}
-	return found
+func (l *leader) eventsOf(kind events.Kind) []events.Event {
+	return l.events.Where(func(e events.Event) bool { return e.Kind == kind })
 }
 
 // planned returns the last Planned event.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
@@ -115,13 +115,13 @@ func (plainGroup) Explain(err error) error                        { return err }
 // A consumer is a Session with the wiring of a member, and what it has told that member.
 type consumer struct {
 	*Session
+	events capture.Events[events.Event]
 
 	mu   sync.Mutex
 	seen observed
 }
 
 type observed struct {
-	events    []events.Event
 	log       string
 	owned     int
 	changes   int   // partitions gained or lost
@@ -146,7 +146,7 @@ func (c *consumer) Write(line []byte) (int, error) {
 }
 
 func (c *consumer) all(kind events.Kind) []events.Event {
-	return slices.DeleteFunc(slices.Clone(c.observed().events), func(e events.Event) bool { return e.Kind != kind })
+	return c.events.Where(func(e events.Event) bool { return e.Kind == kind })
 }
 
 func (c *consumer) id() string {
@@ -175,7 +175,7 @@ func (g *group) start(cfg Config, options ...kgo.Opt) *consumer {
 	cfg.Duplicate = func(err error) { c.record(func(o *observed) { o.duplicate = err }) }
 	cfg.Panicked = func(in string, value any) error { panic(fmt.Sprint(in, ": ", value)) }
 	cfg.Events = events.New(events.Config{ConsumerProtocol: g.protocol != classic, Logger: slog.New(slog.DiscardHandler), OnEvent: func(e events.Event) {
-		c.record(func(o *observed) { o.events = append(o.events, e) })
+		c.events.Add(e)
 	}})
 	if g.protocol != classic {
 		options = append(options, kgo.ServerSideBalancer())
@@ -213,7 +213,7 @@ func (g *group) start(cfg Config, options ...kgo.Opt) *consumer {
 		c.Leave(timeout, false, func() {})
 		client.Close()
 		if g.t.Failed() {
-			for _, e := range c.observed().events {
+			for _, e := range c.events.All() {
 				g.t.Log(e.Time.Format("04:05.000"), e.Member, e.Kind, e.Err)
 			}
 		}

@@ -110,7 +110,7 @@ func TestWhichKIP848HeartbeatsRenewTheLease(t *testing.T) {
 }
 
 func (c *consumer) kinds() (kinds []events.Kind) {
-	for _, e := range c.observed().events {
+	for _, e := range c.events.All() {
 		if e.Kind != events.Fenced && (len(kinds) == 0 || e.Kind != events.Assigned || kinds[len(kinds)-1] != e.Kind) {
 			kinds = append(kinds, e.Kind)
 		}
