@@ -14,6 +14,7 @@ import (
 
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
+	"github.com/groupkit/groupkit/integration/internal/subprocess"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
@@ -130,13 +131,7 @@ func watchIsInterrupted(t *testing.T, test groupctlTest, g groupctl, folder stri
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	command := test.command(ctx, g, folder)
-	stdout, err := command.StdoutPipe()
-	if err == nil {
-		err = command.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	stdout := subprocess.Output(t, command)
 	var out []byte
 	interrupted := false
 	lines := bufio.NewScanner(stdout)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -24,10 +23,8 @@ import (
 // An elector is a candidate in this process, with its events.
 type elector struct {
 	*member.Election
+	recorder
 	name string
-
-	mu     sync.Mutex
-	events []member.Event
 }
 
 // elect starts a candidate whose payload is its name.
@@ -38,11 +35,7 @@ func elect(t *testing.T, c *cluster.Cluster, election, name string, configure fu
 		Client:         []kgo.Opt{kgo.SeedBrokers(c.Seeds()...)},
 		Payload:        []byte(name),
 		SessionTimeout: 6 * time.Second,
-		OnEvent: func(event member.Event) {
-			e.mu.Lock()
-			defer e.mu.Unlock()
-			e.events = append(e.events, event)
-		},
+		OnEvent:        e.events.Add,
 	}
 	if configure != nil {
 		configure(&cfg)
@@ -54,7 +47,7 @@ func elect(t *testing.T, c *cluster.Cluster, election, name string, configure fu
 	t.Cleanup(func() {
 		e.leave(t)
 		if t.Failed() {
-			for _, event := range e.events {
+			for _, event := range e.allEvents() {
 				t.Logf("%s %s generation %d %s (%s) subject %s %v", name, event.Time.Format("05.000"), event.Generation, event.Kind, event.State, event.LeaderID, event.Err)
 			}
 		}
@@ -73,14 +66,8 @@ func (e *elector) leave(t *testing.T) {
 
 // lastEvent returns the last event of a kind, and its time.
 func (e *elector) lastEvent(kind member.EventKind) (at time.Time, found member.Event) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	for _, event := range e.events {
-		if event.Kind == kind {
-			at, found = event.Time, event
-		}
-	}
-	return at, found
+	found = e.last(kind)
+	return found.Time, found
 }
 
 // awaitAgreement waits until all candidates report the same leader, and returns it.

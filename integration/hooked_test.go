@@ -13,6 +13,7 @@ import (
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -22,19 +23,14 @@ type hooked struct {
 	client *kgo.Client
 	close  func() // may be called repeatedly
 
-	mu      sync.Mutex
-	events  []member.Event
-	handled map[string]int // count by record value
+	recorder
+	handled capture.Counter[string] // by record value
 }
 
 func startHooked(t *testing.T, c *cluster.Cluster, group string, topics []string, cfg member.HooksConfig, opts ...kgo.Opt) *hooked {
 	t.Helper()
-	k := &hooked{handled: make(map[string]int)}
-	cfg.OnEvent = func(e member.Event) {
-		k.mu.Lock()
-		defer k.mu.Unlock()
-		k.events = append(k.events, e)
-	}
+	k := new(hooked)
+	cfg.OnEvent = k.events.Add
 	if cfg.Protocols == nil {
 		cfg.Protocols = []member.Protocol{{Assignor: assign.Balanced{}}}
 	}
@@ -60,9 +56,7 @@ func startHooked(t *testing.T, c *cluster.Cluster, group string, topics []string
 		defer close(polled)
 		for ctx.Err() == nil {
 			k.client.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
-				k.mu.Lock()
-				defer k.mu.Unlock()
-				k.handled[string(r.Value)]++
+				k.handled.Add(string(r.Value))
 			})
 		}
 	}()
@@ -75,7 +69,7 @@ func startHooked(t *testing.T, c *cluster.Cluster, group string, topics []string
 	t.Cleanup(func() {
 		k.close()
 		if t.Failed() {
-			for _, e := range k.all("") {
+			for _, e := range k.allEvents() {
 				t.Logf("%s %s gen %d %s (%s) %s %v %v", e.Time.Format("05.000"), e.Member, e.Generation, e.Kind, e.State, e.Reason, e.Assigned, e.Err)
 			}
 		}
@@ -86,28 +80,6 @@ func startHooked(t *testing.T, c *cluster.Cluster, group string, topics []string
 func (k *hooked) id() string {
 	id, _ := k.client.GroupMetadata()
 	return id
-}
-
-// all returns the events of a kind, or all events if kind is empty.
-func (k *hooked) all(kind member.EventKind) []member.Event {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	var found []member.Event
-	for _, e := range k.events {
-		if kind == "" || e.Kind == kind {
-			found = append(found, e)
-		}
-	}
-	return found
-}
-
-// last returns the last event of a kind, or the zero Event.
-func (k *hooked) last(kind member.EventKind) member.Event {
-	all := k.all(kind)
-	if len(all) == 0 {
-		return member.Event{}
-	}
-	return all[len(all)-1]
 }
 
 // partitions returns the member's partitions of a topic.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
+	"github.com/groupkit/groupkit/integration/internal/subprocess"
 )
 
 // kcat is a member that uses librdkafka, and so stands for every client built on it.
@@ -44,17 +45,11 @@ func startKcat(t *testing.T, c *cluster.Cluster, group, topic string, protocols 
 		"-X", "partition.assignment.strategy="+strings.Join(protocols, ","),
 		"-X", "session.timeout.ms=30000", "-X", "heartbeat.interval.ms=200", "-X", "auto.commit.interval.ms=200",
 		"-X", "auto.offset.reset=earliest", "-X", "broker.address.family=v4", topic)
-	stdout, err := k.process.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
 	stderr, err := k.process.StderrPipe()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := k.process.Start(); err != nil {
-		t.Fatal(err)
-	}
+	stdout := subprocess.Output(t, k.process)
 	var read sync.WaitGroup
 	read.Go(func() { eachLine(stdout, k.record) })
 	read.Go(func() { eachLine(stderr, k.parseStderr) })

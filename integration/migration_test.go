@@ -18,6 +18,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
+	"github.com/groupkit/groupkit/integration/internal/subprocess"
 )
 
 // migrating observes a migrating cluster through ZooKeeper and through its brokers.
@@ -223,13 +224,7 @@ func followZooKeeper(t *testing.T, g groupctl) func() string {
 	following.Cancel = func() error { return following.Process.Signal(os.Interrupt) }
 	following.WaitDelay = 10 * time.Second
 	var printed strings.Builder
-	out, err := following.StdoutPipe()
-	if err == nil {
-		err = following.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	out := subprocess.Output(t, following)
 	lines := bufio.NewScanner(out)
 	if !lines.Scan() {
 		t.Fatalf("groupctl printed nothing: %v", lines.Err())

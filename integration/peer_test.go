@@ -32,11 +32,9 @@ type peerStarter func(t *testing.T, c *cluster.Cluster, group, topic string, pro
 func handledBy(members []*hooked, peers []peer) map[string]int {
 	seen := make(map[string]int)
 	for _, k := range members {
-		k.mu.Lock()
-		for value, n := range k.handled {
+		for value, n := range k.handled.Counts() {
 			seen[value] += n
 		}
-		k.mu.Unlock()
 	}
 	for _, p := range peers {
 		for value, n := range p.values() {

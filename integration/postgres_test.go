@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/integration/internal/harness"
+	"github.com/groupkit/groupkit/integration/internal/subprocess"
 )
 
 // A postgres is a PostgreSQL server on 127.0.0.1 that runs until the test ends.
@@ -146,10 +147,9 @@ func (db *postgres) numbers(t *testing.T, statement string) map[string]int64 {
 // A child is a program that a test signals. It is killed when the test ends, and its output is logged
 // if the test failed.
 type child struct {
-	command *exec.Cmd
-	log     string        // the file with its output
-	exited  chan struct{} // closed when it has exited
-	failure error         // valid after exited is closed
+	*subprocess.Process
+	name string
+	log  string // the file with its output
 }
 
 func startChild(t *testing.T, command *exec.Cmd) *child {
@@ -160,14 +160,13 @@ func startChild(t *testing.T, command *exec.Cmd) *child {
 	}
 	defer log.Close()
 	command.Stdout, command.Stderr = log, log
-	if err := command.Start(); err != nil {
+	started, err := subprocess.Start(command, nil)
+	if err != nil {
 		t.Fatal(err)
 	}
-	c := &child{command: command, log: log.Name(), exited: make(chan struct{})}
-	go func() { c.failure = command.Wait(); close(c.exited) }()
+	c := &child{Process: started, name: filepath.Base(command.Path), log: log.Name()}
 	t.Cleanup(func() {
-		_ = command.Process.Kill() // fails if it has exited
-		<-c.exited
+		c.Kill()
 		if t.Failed() {
 			t.Logf("output of %s:\n%s", c, c.output(t))
 		}
@@ -176,7 +175,7 @@ func startChild(t *testing.T, command *exec.Cmd) *child {
 }
 
 func (c *child) String() string {
-	return fmt.Sprintf("%s (process %d)", filepath.Base(c.command.Path), c.command.Process.Pid)
+	return fmt.Sprintf("%s (process %d)", c.name, c.PID())
 }
 
 func (c *child) output(t *testing.T) string {
@@ -190,7 +189,7 @@ func (c *child) output(t *testing.T) string {
 
 func (c *child) signal(t *testing.T, signal syscall.Signal) {
 	t.Helper()
-	if err := c.command.Process.Signal(signal); err != nil {
+	if err := c.Signal(signal); err != nil {
 		t.Fatalf("signal %s: %v", c, err)
 	}
 }
@@ -199,18 +198,18 @@ func (c *child) signal(t *testing.T, signal syscall.Signal) {
 func (c *child) wait(t *testing.T) error {
 	t.Helper()
 	select {
-	case <-c.exited:
+	case <-c.Exited():
 	case <-time.After(harness.Patience):
 		t.Fatalf("%s still runs after %s, want it to exit", c, harness.Patience)
 	}
-	return c.failure
+	return c.Wait()
 }
 
 func (c *child) mustRun(t *testing.T) {
 	t.Helper()
 	select {
-	case <-c.exited:
-		t.Fatalf("%s exited with error %v, want it to keep running", c, c.failure)
+	case <-c.Exited():
+		t.Fatalf("%s exited with error %v, want it to keep running", c, c.Wait())
 	default:
 	}
 }

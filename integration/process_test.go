@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -19,6 +18,7 @@ import (
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
+	"github.com/groupkit/groupkit/integration/internal/subprocess"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -108,9 +108,10 @@ func runProcess() {
 
 // A process is a consumer in a child process.
 type process struct {
+	*subprocess.Process
 	command *exec.Cmd
-	stdin   io.WriteCloser
-	exited  chan struct{} // closed when the process has exited and its output is read
+	stdin   io.Closer
+	exited  <-chan struct{}
 
 	mu       sync.Mutex
 	member   string
@@ -127,52 +128,29 @@ func startProcess(t *testing.T, c *cluster.Cluster, group, topic string) *proces
 
 func startProcessOf(t *testing.T, config processConfig) *process {
 	t.Helper()
-	cfg, err := json.Marshal(config)
-	if err != nil {
-		t.Fatal(err)
-	}
-	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	p := &process{command: exec.Command(self), exited: make(chan struct{}), handled: make(map[string]bool)}
-	p.command.Env = append(os.Environ(), processVariable+"="+string(cfg))
+	command := subprocess.Self(t, processVariable, config)
 	var stderr strings.Builder
-	p.command.Stderr = &stderr
-	stdout, err := p.command.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if p.stdin, err = p.command.StdinPipe(); err != nil {
-		t.Fatal(err)
-	}
-	if err := p.command.Start(); err != nil {
-		t.Fatal(err)
-	}
-	go func() {
-		defer close(p.exited)
-		lines := bufio.NewScanner(stdout)
-		lines.Buffer(nil, 16<<20)
-		for lines.Scan() {
-			var r report
-			if err := json.Unmarshal(lines.Bytes(), &r); err != nil {
-				continue // truncated by the kill
-			}
+	command.Stderr = &stderr
+	p := &process{handled: make(map[string]bool)}
+	var err error
+	p.Process, err = subprocess.Start(command, func(line string) {
+		var r report
+		if json.Unmarshal([]byte(line), &r) == nil {
 			p.record(r)
 		}
-		_ = p.command.Wait()
-	}()
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.command = command
+	p.stdin = p.Stdin
+	p.exited = p.Exited()
 	t.Cleanup(func() {
-		p.stdin.Close()
-		select {
-		case <-p.exited:
-		case <-time.After(harness.Patience):
-			t.Errorf("process %d did not exit; killing it", p.command.Process.Pid)
-			_ = p.command.Process.Kill()
-			<-p.exited
+		if killed := p.Stop(harness.Patience); killed {
+			t.Errorf("process %d did not exit, and was killed", p.PID())
 		}
 		if t.Failed() && stderr.Len() > 0 {
-			t.Logf("stderr of process %d: %s", p.command.Process.Pid, stderr.String())
+			t.Logf("stderr of process %d: %s", p.PID(), stderr.String())
 		}
 	})
 	return p
@@ -208,10 +186,10 @@ func (p *process) isLeading() bool {
 // kill sends SIGKILL and waits for the process to exit.
 func (p *process) kill(t *testing.T) {
 	t.Helper()
-	if err := p.command.Process.Signal(syscall.SIGKILL); err != nil {
+	if err := p.Signal(syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	<-p.exited
+	<-p.Exited()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.leading = false

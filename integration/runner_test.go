@@ -13,6 +13,7 @@ import (
 
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -21,9 +22,10 @@ type recordLog struct {
 	// before, if set, is called before each record is logged. If it fails, so does the handler.
 	before func(context.Context, *kgo.Record) error
 
-	mu      sync.Mutex
-	handled map[string]int // count by record value
-	calls   []handling
+	handled capture.Counter[string] // by record value
+
+	mu    sync.Mutex
+	calls []handling
 }
 
 // A handling is one handled record.
@@ -34,13 +36,11 @@ type handling struct {
 }
 
 func newRecordLog() *recordLog {
-	return &recordLog{handled: make(map[string]int)}
+	return new(recordLog)
 }
 
 func (b *recordLog) distinct() int {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return len(b.handled)
+	return b.handled.Distinct()
 }
 
 // awaitDistinct waits until n distinct records have been handled.
@@ -62,31 +62,27 @@ func (b *recordLog) awaitMore(t *testing.T, n int) {
 
 // counts returns how often each value was handled.
 func (b *recordLog) counts() map[string]int {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return maps.Clone(b.handled)
+	return b.handled.Counts()
 }
 
 // redelivered lists the records that were handled more than once.
 func (b *recordLog) redelivered() []string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+	counts := b.counts()
 	var found []string
-	for _, value := range slices.Sorted(maps.Keys(b.handled)) {
-		if b.handled[value] > 1 {
+	for _, value := range slices.Sorted(maps.Keys(counts)) {
+		if counts[value] > 1 {
 			found = append(found, value)
 		}
 	}
 	return found
 }
 
-// A runner is a member that handles one record at a time.
+// A runner is a member that runs in this process.
 type runner struct {
 	*member.Member
+	recorder
 	name string
 
-	mu     sync.Mutex
-	events []member.Event
 	signal context.CancelFunc // like SIGTERM, for a member with HandOver
 	done   chan struct{}
 	failed error // the result of Run; valid after done is closed
@@ -119,21 +115,23 @@ func startRunner(t *testing.T, c *cluster.Cluster, group, topic string, b *recor
 func (b *recordLog) add(by string, record *kgo.Record, at time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.handled[string(record.Value)]++
 	b.calls = append(b.calls, handling{by, record.Partition, at})
+	b.handled.Add(string(record.Value))
 }
 
 // startHandler starts a member that calls handle for each record.
 func startHandler(t *testing.T, c *cluster.Cluster, group, topic, name string, configure func(*member.Config), handle func(context.Context, *kgo.Record) error) *runner {
 	t.Helper()
+	return startBatchHandler(t, c, group, topic, name, configure, member.Each(handle))
+}
+
+// startBatchHandler starts a member that runs handler.
+func startBatchHandler(t *testing.T, c *cluster.Cluster, group, topic, name string, configure func(*member.Config), handler member.Handler) *runner {
+	t.Helper()
 	r := &runner{name: name, done: make(chan struct{})}
 	cfg := member.Config{
 		Group: group, Topics: []string{topic},
-		HooksConfig: member.HooksConfig{OnEvent: func(e member.Event) {
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			r.events = append(r.events, e)
-		}},
+		HooksConfig:    member.HooksConfig{OnEvent: r.events.Add},
 		CommitInterval: 50 * time.Millisecond,
 		Client: []kgo.Opt{
 			kgo.SeedBrokers(c.Seeds()...), longSession, kgo.HeartbeatInterval(200 * time.Millisecond),
@@ -156,7 +154,7 @@ func startHandler(t *testing.T, c *cluster.Cluster, group, topic, name string, c
 	}
 	go func() {
 		defer close(r.done)
-		r.failed = run(ctx, member.Each(handle))
+		r.failed = run(ctx, handler)
 	}()
 	t.Cleanup(func() {
 		r.close(t)
@@ -176,22 +174,6 @@ func (r *runner) close(t *testing.T) {
 	if err := r.Close(ctx); err != nil {
 		t.Error(err)
 	}
-}
-
-func (r *runner) allEvents() []member.Event {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return slices.Clone(r.events)
-}
-
-func (r *runner) all(kind member.EventKind) []member.Event {
-	var found []member.Event
-	for _, e := range r.allEvents() {
-		if e.Kind == kind {
-			found = append(found, e)
-		}
-	}
-	return found
 }
 
 // startWriter writes the values 0, 1, 2 and so on until stop is called, which returns their number.

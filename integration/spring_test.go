@@ -15,6 +15,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/deadletters"
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
+	"github.com/groupkit/groupkit/integration/internal/subprocess"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -56,10 +57,8 @@ func TestTakeOverFromSpringKafka(t *testing.T) {
 			sum := harness.CommittedSum(t, c, group)
 			return sum == offsets, fmt.Sprint(sum)
 		})
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		if !maps.Equal(b.handled, want) {
-			t.Errorf("the member handled %v, want %v", b.handled, want)
+		if got := b.counts(); !maps.Equal(got, want) {
+			t.Errorf("the member handled %v, want %v", got, want)
 		}
 	}
 	expect(3*4, map[string]int{"waiting": 1})
@@ -91,17 +90,13 @@ func startJavaApp(t *testing.T, project, class string, properties ...string) (st
 	command := exec.Command("java", append(properties, "-Xmx300m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", output+"classes:"+output+"libs/*", class)...)
 	var out strings.Builder
 	command.Stdout, command.Stderr = &out, &out
-	stdin, err := command.StdinPipe()
-	if err == nil {
-		err = command.Start()
-	}
+	app, err := subprocess.Start(command, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return func() {
-		stdin.Close()
-		defer time.AfterFunc(harness.Patience, func() { _ = command.Process.Kill() }).Stop()
-		if err := command.Wait(); err != nil || t.Failed() {
+		app.Stop(harness.Patience)
+		if err := app.Wait(); err != nil || t.Failed() {
 			t.Errorf("%s exited with error %v:\n%s", class, err, lastLines(out.String(), 30))
 		}
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
+	"github.com/groupkit/groupkit/integration/internal/subprocess"
 )
 
 // zooKeeperPredictions compares predictions with the behavior of ZooKeeper-based brokers.
@@ -306,13 +307,7 @@ func (g groupctl) checkControllerUnknown(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	watching := exec.CommandContext(ctx, g.path, "-b", strings.Join(g.c.Seeds(), ","), "-o", "jsonl", "watch", "elections")
-	out, err := watching.StdoutPipe()
-	if err == nil {
-		err = watching.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	out := subprocess.Output(t, watching)
 	lines := json.NewDecoder(out)
 	var printed bytes.Buffer
 	brokers, partitions, unseen := false, false, false

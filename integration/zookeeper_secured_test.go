@@ -20,6 +20,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/zk"
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
+	"github.com/groupkit/groupkit/integration/internal/subprocess"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
@@ -94,13 +95,7 @@ func (s zooKeeperSecrets) readOverTLS(t *testing.T, c *cluster.Cluster) {
 	defer cancel()
 	watching := exec.CommandContext(ctx, g.path, append(command, "--watch")...)
 	watching.Cancel = func() error { return watching.Process.Signal(os.Interrupt) }
-	lines, err := watching.StdoutPipe()
-	if err == nil {
-		err = watching.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	lines := subprocess.Output(t, watching)
 	if first := bufio.NewScanner(lines); !first.Scan() || !strings.Contains(first.Text(), "held by zookeeper") {
 		t.Errorf("the watch printed %q, want a ZooKeeper controller", first.Text())
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/zk"
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
+	"github.com/groupkit/groupkit/integration/internal/subprocess"
 )
 
 // TestZooKeeper runs Kafka 3.9.2 with ZooKeeper, kills its controller, and holds elections.
@@ -146,13 +147,7 @@ func zooKeeperControllerIsReplaced(t *testing.T, c *cluster.Cluster) int32 {
 	})
 
 	following := exec.CommandContext(ctx, buildGroupctl(t, c).path, "cluster", "controller", "--zookeeper", c.ZooKeeper(), "--watch")
-	followed, err := following.StdoutPipe()
-	if err == nil {
-		err = following.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	followed := subprocess.Output(t, following)
 	lines := bufio.NewScanner(followed)
 	if !lines.Scan() {
 		t.Fatalf("groupctl printed nothing: %v", lines.Err())

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/subprocess"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -108,15 +109,8 @@ func measureByKey(b *testing.B, cfg byKeyConfig, side func(byKeyConfig) *exec.Cm
 	command := side(cfg)
 	var said strings.Builder
 	command.Stderr = &said
-	stdin, err := command.StdinPipe()
+	stdin, stdout, err := subprocess.Open(command)
 	if err != nil {
-		b.Fatal(err)
-	}
-	stdout, err := command.StdoutPipe()
-	if err != nil {
-		b.Fatal(err)
-	}
-	if err := command.Start(); err != nil {
 		b.Fatal(err)
 	}
 	hangs := time.AfterFunc(5*time.Minute, func() { _ = command.Process.Kill() })

@@ -16,6 +16,7 @@ import (
 
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
+	"github.com/groupkit/groupkit/integration/internal/subprocess"
 )
 
 // Environment variables of BenchmarkGrid. All are optional.
@@ -242,15 +243,8 @@ func (g *grid) runChild(job gridJob, topic *gridTopic) (report gridReport, measu
 	child := exec.CommandContext(g.b.Context(), os.Args[0], "-test.run=^$", "-test.bench=^BenchmarkGrid$")
 	child.Env = append(os.Environ(), gridJobVariable+"="+string(text))
 	child.Stderr = os.Stderr
-	stdin, err := child.StdinPipe()
+	stdin, stdout, err := subprocess.Open(child)
 	if err != nil {
-		return report, 0, err
-	}
-	stdout, err := child.StdoutPipe()
-	if err != nil {
-		return report, 0, err
-	}
-	if err := child.Start(); err != nil {
 		return report, 0, err
 	}
 	defer time.AfterFunc(harness.Patience+2*job.Window, func() { _ = child.Process.Kill() }).Stop()

@@ -67,7 +67,7 @@ func (g *group) stop() error {
 func (g *group) kill() {
 	for _, p := range g.processes {
 		if p != nil {
-			p.kill()
+			p.Kill()
 		}
 	}
 }

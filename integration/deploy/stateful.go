@@ -123,7 +123,7 @@ func (t *trial) surge(ctx context.Context, g *group) error {
 			err = pause(ctx, restartGap)
 		}
 		if err != nil {
-			old.kill()
+			old.Kill()
 			return err
 		}
 		if err := old.stop(); err != nil {

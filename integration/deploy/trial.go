@@ -191,7 +191,7 @@ func deploy(ctx context.Context, g *group) error {
 // crash kills a member and starts its replacement.
 func crash(_ context.Context, g *group) error {
 	const victim = members / 2
-	g.processes[victim].kill()
+	g.processes[victim].Kill()
 	return g.start(victim, restartGap)
 }
 

@@ -19,6 +19,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/integration/internal/peers"
+	"github.com/groupkit/groupkit/integration/internal/subprocess"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -179,15 +180,8 @@ func runJava(ctx context.Context, seats []*seat) error {
 	command := peers.JavaCommand("Skew", args...)
 	command.Stderr = os.Stderr
 	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C reaches only the parent
-	stdin, err := command.StdinPipe()
+	stdin, stdout, err := subprocess.Open(command)
 	if err != nil {
-		return err
-	}
-	stdout, err := command.StdoutPipe()
-	if err != nil {
-		return err
-	}
-	if err := command.Start(); err != nil {
 		return err
 	}
 	defer context.AfterFunc(ctx, func() { _ = stdin.Close() })()

@@ -139,7 +139,7 @@ func killWhileJoining(s *soakGroup, leader *childProcess) {
 	s.send(leader, command{Do: doKillJoining})
 	s.rebalanceUntil(leader, "the leader dies between JoinGroup and SyncGroup", func() (bool, string) {
 		select {
-		case <-leader.exited:
+		case <-leader.Exited():
 			return true, ""
 		default:
 			return false, ""

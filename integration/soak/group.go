@@ -4,9 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"os"
-	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,6 +18,7 @@ import (
 
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
+	"github.com/groupkit/groupkit/integration/internal/subprocess"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -64,12 +63,10 @@ const (
 )
 
 type childProcess struct {
+	*subprocess.Process
 	number  int
 	usesRun bool
-	command *exec.Cmd
-	stdin   io.WriteCloser
 	proxy   *proxy
-	exited  chan struct{}
 	stderr  strings.Builder
 }
 
@@ -125,43 +122,23 @@ func (s *soakGroup) start() *childProcess {
 // startProcess starts a child process with its own proxy.
 func startProcess(t *testing.T, config processConfig) *childProcess {
 	t.Helper()
-	p := &childProcess{number: config.Process, proxy: newProxy(t), exited: make(chan struct{})}
+	p := &childProcess{number: config.Process, proxy: newProxy(t)}
 	config.Proxy = p.proxy.listener.Addr().String()
-	cfg, err := json.Marshal(config)
+	self := subprocess.Self(t, configVariable, config)
+	self.Stderr = &p.stderr
+	var err error
+	p.Process, err = subprocess.Start(self, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	p.command = exec.Command(self)
-	p.command.Env = append(os.Environ(), configVariable+"="+string(cfg))
-	p.command.Stderr = &p.stderr
-	if p.stdin, err = p.command.StdinPipe(); err != nil {
-		t.Fatal(err)
-	}
-	if err := p.command.Start(); err != nil {
-		t.Fatal(err)
-	}
-	go func() {
-		defer close(p.exited)
-		_ = p.command.Wait()
-	}()
 	return p
 }
 
 // stop shuts a process down, even if it is paused or partitioned.
 func (p *childProcess) stop(t *testing.T) {
 	p.proxy.setPartitioned(false)
-	_ = p.command.Process.Signal(syscall.SIGCONT)
-	p.stdin.Close()
-	select {
-	case <-p.exited:
-	case <-time.After(harness.Patience):
-		t.Errorf("process %d did not exit; killing it", p.number)
-		_ = p.command.Process.Kill()
-		<-p.exited
+	if killed := p.Stop(harness.Patience); killed {
+		t.Errorf("process %d did not exit, and was killed", p.number)
 	}
 	p.proxy.close()
 	if p.stderr.Len() > 0 {
@@ -171,21 +148,21 @@ func (p *childProcess) stop(t *testing.T) {
 
 func (s *soakGroup) signal(p *childProcess, signal syscall.Signal) {
 	s.t.Helper()
-	if err := p.command.Process.Signal(signal); err != nil {
+	if err := p.Signal(signal); err != nil {
 		s.t.Fatal(err)
 	}
 }
 
 func (s *soakGroup) send(p *childProcess, c command) {
 	s.t.Helper()
-	if err := json.NewEncoder(p.stdin).Encode(c); err != nil {
+	if err := json.NewEncoder(p.Stdin).Encode(c); err != nil {
 		s.t.Fatal(err)
 	}
 }
 
 // replace starts a new process in place of one that has exited.
 func (s *soakGroup) replace(p *childProcess) {
-	<-p.exited
+	<-p.Exited()
 	p.proxy.close()
 	delete(s.processes, p.number)
 	s.start()
@@ -208,7 +185,7 @@ func (s *soakGroup) rebalanceUntil(leader *childProcess, what string, cond func(
 
 // isPaused reports whether the process is paused, and if so records that in the ledger.
 func (s *soakGroup) isPaused(p *childProcess) (bool, string) {
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.command.Process.Pid))
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.PID()))
 	if err != nil {
 		return false, err.Error()
 	}

@@ -55,7 +55,7 @@ func CrashWithCoordinator(t *testing.T, c *cluster.Cluster) {
 	if err := c.Kill(t.Context(), coordinator); err != nil {
 		t.Fatal(err)
 	}
-	<-dead.exited
+	<-dead.Exited()
 	s.awaitHandling(since, stays)
 
 	if err := c.Restart(t.Context(), coordinator); err != nil {

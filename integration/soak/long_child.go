@@ -29,6 +29,7 @@ type longReport struct {
 	Stale    string // the response to a commit after a pause longer than the session
 
 	// Resource usage after a garbage collection.
+	At         int64 // from harness.Clock
 	Goroutines int
 	Heap       uint64 // bytes
 }
@@ -84,7 +85,7 @@ func (s *child) runLong() {
 			runtime.GC()
 			var memory runtime.MemStats
 			runtime.ReadMemStats(&memory)
-			tell(longReport{Goroutines: runtime.NumGoroutine(), Heap: memory.HeapAlloc})
+			tell(longReport{At: harness.Clock(), Goroutines: runtime.NumGoroutine(), Heap: memory.HeapAlloc})
 		}
 	}()
 	go func() {

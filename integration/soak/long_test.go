@@ -23,9 +23,12 @@ import (
 // The size of the long soak, per unit of GROUPKIT_SOAK.
 const rebalancesPerCount, recordsPerCount = 50, 250_000
 
-// A member's goroutines vary with its connections, from about 32 before it has opened them all to peakGoroutines
-// during a fault. A run shorter than warmSoak has too few samples to tell that from growth.
-const warmSoak, peakGoroutines = 8 * time.Minute, 75
+// After the faults have healed, a member must have at most maxGoroutines in settledSamples consecutive samples,
+// however long it has run. During a fault it may have more, because it opens additional connections.
+const (
+	maxGoroutines  = 64
+	settledSamples = 3
+)
 
 // Under prolonged random faults, no record is lost, no partition has two owners, no evicted member
 // can commit, no committed offset decreases, and no member leaks goroutines or memory.
@@ -61,8 +64,9 @@ func TestSoakLong(t *testing.T) {
 	took, late := time.Since(began), ctx.Err() != nil
 	cancel()
 	running.Wait()
+	healed := harness.Clock()
 	for _, g := range groups {
-		g.check(took)
+		g.check(healed)
 	}
 	rebalances, records := sum()
 	if late {
@@ -173,14 +177,13 @@ func (g *longSoak) injectFaults(ctx context.Context) {
 		case 0:
 			during(func() { p.proxy.setPartitioned(true) }, func() { p.proxy.setPartitioned(false) })
 		case 1:
-			during(func() { _ = p.command.Process.Signal(syscall.SIGSTOP) }, func() { _ = p.command.Process.Signal(syscall.SIGCONT) })
+			during(func() { _ = p.Signal(syscall.SIGSTOP) }, func() { _ = p.Signal(syscall.SIGCONT) })
 		case 2:
 			if !g.kip848 { // there the broker triggers rebalances
-				_ = json.NewEncoder(p.stdin).Encode(command{Do: doRebalance})
+				_ = json.NewEncoder(p.Stdin).Encode(command{Do: doRebalance})
 			}
 		case 3:
-			_ = p.command.Process.Kill()
-			<-p.exited
+			p.Kill()
 			g.replace(p)
 		case 4:
 			p.stop(g.t)
@@ -222,13 +225,15 @@ func (g *longSoak) watchCommits(ctx context.Context) {
 }
 
 // check waits until all records are committed, stops the processes, and verifies their reports.
-func (g *longSoak) check(took time.Duration) {
+// healed is the harness.Clock time at which all faults had ended.
+func (g *longSoak) check(healed int64) {
 	g.t.Helper()
 	harness.Eventually(g.t, "all records are committed", func() (bool, string) {
 		sum := harness.CommittedSum(g.t, g.c, g.group)
 		return sum == g.produced.Load(), fmt.Sprintf("%d of %d", sum, g.produced.Load())
 	})
 	stays := g.processes[0].number
+	goroutines := g.checkGoroutines(stays, healed)
 	for _, p := range g.processes {
 		p.stop(g.t)
 	}
@@ -254,18 +259,30 @@ func (g *longSoak) check(took time.Duration) {
 			g.t.Errorf("%d commits of evicted members got the response %q, want a rejection", times, answer)
 		}
 	}
-	goroutines, heap := g.tally.growth(stays)
-	limit := goroutines[0] + 10
-	if took < warmSoak {
-		limit = max(limit, peakGoroutines)
-	}
-	if goroutines[1] > limit {
-		g.t.Errorf("process %d grew from %d to %d goroutines, want at most %d", stays, goroutines[0], goroutines[1], limit)
-	}
+	heap := g.tally.heapGrowth(stays, healed)
 	if heap[1] > heap[0]+heap[0]/4+1<<20 {
 		g.t.Errorf("process %d grew from %d KB to %d KB, want at most 25%% and 1 MiB more", stays, heap[0]>>10, heap[1]>>10)
 	}
 	rebalances, records := g.tally.sum()
 	g.t.Logf("%d rebalances, %d faults, %d records, %d redelivered, stale commits %v; the permanent member had %v goroutines and %v bytes",
 		rebalances, g.faults, g.produced.Load(), records-g.produced.Load(), g.tally.stale, goroutines, heap)
+}
+
+// checkGoroutines waits until a process stays within maxGoroutines, and returns its latest counts. A failure
+// does not end the test, so that the other checks still run.
+func (g *longSoak) checkGoroutines(process int, healed int64) []int {
+	g.t.Helper()
+	deadline := time.Now().Add(harness.Patience)
+	for {
+		counts := g.tally.goroutinesAfter(process, healed)
+		latest := counts[max(0, len(counts)-settledSamples):]
+		if len(latest) == settledSamples && slices.Max(latest) <= maxGoroutines {
+			return latest
+		}
+		if time.Now().After(deadline) {
+			g.t.Errorf("%s: process %d had %v goroutines after the faults healed, want at most %d", g.group, process, counts, maxGoroutines)
+			return latest
+		}
+		time.Sleep(time.Second)
+	}
 }

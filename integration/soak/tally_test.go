@@ -108,22 +108,38 @@ func (l *tally) overlaps(found func(a, b longReport)) {
 	}
 }
 
-// growth returns the median resource usage of a process in the second quarter of its life, when it
-// has warmed up, and in the last quarter.
-func (l *tally) growth(process int) (goroutines [2]int, heap [2]uint64) {
+// goroutinesAfter returns the goroutine counts that a process sampled after the given time, in order.
+func (l *tally) goroutinesAfter(process int, after int64) (counts []int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	usage := l.usage[process]
-	quarter := len(usage) / 4
+	for _, r := range l.usage[process] {
+		if r.At > after {
+			counts = append(counts, r.Goroutines)
+		}
+	}
+	return counts
+}
+
+// heapGrowth returns the median heap size of a process in the second quarter of the run, when it has
+// warmed up, and in the last quarter. It ignores samples after end, when the process is idle.
+func (l *tally) heapGrowth(process int, end int64) (medians [2]uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var sizes []uint64
+	for _, r := range l.usage[process] {
+		if r.At <= end {
+			sizes = append(sizes, r.Heap)
+		}
+	}
+	quarter := len(sizes) / 4
 	if quarter == 0 {
-		return goroutines, heap
+		return medians
 	}
-	for i, part := range [][]longReport{usage[quarter : 2*quarter], usage[len(usage)-quarter:]} {
-		byGoroutines := slices.SortedFunc(slices.Values(part), func(a, b longReport) int { return cmp.Compare(a.Goroutines, b.Goroutines) })
-		byHeap := slices.SortedFunc(slices.Values(part), func(a, b longReport) int { return cmp.Compare(a.Heap, b.Heap) })
-		goroutines[i], heap[i] = byGoroutines[quarter/2].Goroutines, byHeap[quarter/2].Heap
+	for i, part := range [][]uint64{sizes[quarter : 2*quarter], sizes[len(sizes)-quarter:]} {
+		slices.Sort(part)
+		medians[i] = part[quarter/2]
 	}
-	return goroutines, heap
+	return medians
 }
 
 // Two processes handle one partition at once, and one offset is never handled.
