@@ -62,7 +62,9 @@ func TestOutputIsExactlyOnceOnTheOldestSupportedKafka(t *testing.T) {
 // `make full` fails each broker, and with that every partition leader and coordinator.
 func outputIsExactlyOnce(t *testing.T, c *cluster.Cluster) {
 	const partitions = 6
-	from, to, group := harness.NewTopic(t, c, partitions), harness.NewTopic(t, c, 3), harness.UniqueName(t, "group")
+	from := harness.NewTopic(t, c, partitions)
+	to := harness.NewTopic(t, c, 3)
+	group := harness.UniqueName(t, "group")
 	start := func() *process {
 		return startProcessOf(t, processConfig{Seeds: c.Seeds(), Group: group, Topic: from, To: to, ExactlyOnce: true})
 	}

@@ -80,7 +80,9 @@ func TestTransactionsCopyEachRecordOnceThoughTheLeaderIsKilled(t *testing.T) {
 	t.Parallel()
 	const partitions, records = 6, 600
 	c := cluster.Shared(t)
-	from, to, group := harness.NewTopic(t, c, partitions), harness.NewTopic(t, c, 3), harness.UniqueName(t, "group")
+	from := harness.NewTopic(t, c, partitions)
+	to := harness.NewTopic(t, c, 3)
+	group := harness.UniqueName(t, "group")
 	processes := make([]*process, 3)
 	for i := range processes {
 		processes[i] = startProcessOf(t, processConfig{Seeds: c.Seeds(), Group: group, Topic: from, To: to})

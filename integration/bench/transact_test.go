@@ -265,7 +265,8 @@ func (b *transactBench) deploy() {
 		running.Go(func() {
 			for reading.Err() == nil {
 				reader.PollFetches(reading).EachRecord(func(r *kgo.Record) {
-					if read++; r.Timestamp.After(deployed) {
+					read++
+					if r.Timestamp.After(deployed) {
 						waits = append(waits, time.Since(r.Timestamp))
 					}
 				})
@@ -326,7 +327,9 @@ func (b *transactBench) size() {
 			connections.Add(1)
 			return countedConn{conn, sync.OnceFunc(func() { connections.Add(-1) })}, nil
 		}))
-		bytes, goroutines, began := heap(), runtime.NumGoroutine(), time.Now()
+		bytes := heap()
+		goroutines := runtime.NumGoroutine()
+		began := time.Now()
 		stop := b.start(side, j)
 		b.await(side, j, records)
 		b.Logf("%s: %d connections, %d goroutines, %.1f MiB of heap and stacks; done after %.1f s", side.name, connections.Load(),

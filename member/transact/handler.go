@@ -136,7 +136,8 @@ func (h *handler) add(ctx context.Context, b *batch, r *kgo.Record) error {
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(output, func(o *kgo.Record) bool { return o == nil || o.Topic == "" && h.defaultTopic == "" }) {
+	lacksTopic := func(o *kgo.Record) bool { return o.Topic == "" && h.defaultTopic == "" }
+	if slices.Contains(output, nil) || slices.ContainsFunc(output, lacksTopic) {
 		return errors.New("the transform returned a record that is nil or has no topic: set its Topic, or kgo.DefaultProduceTopic")
 	}
 	for _, original := range output {

@@ -121,9 +121,13 @@ func (w *written) OnProduceRecordBuffered(*kgo.Record) { w.Add(1) }
 
 func TestRebalancesAbortNothing(t *testing.T) {
 	for name, change := range map[string]func(*member.Config){
-		"default":  func(*member.Config) {},
-		"HandOver": func(cfg *member.Config) { cfg.HandOver, cfg.WarmUp, cfg.AutoBalance = true, time.Minute, true },
-		"KIP-848":  func(cfg *member.Config) { cfg.GroupProtocol = member.ConsumerProtocol },
+		"default": func(*member.Config) {},
+		"HandOver": func(cfg *member.Config) {
+			cfg.HandOver = true
+			cfg.WarmUp = time.Minute
+			cfg.AutoBalance = true
+		},
+		"KIP-848": func(cfg *member.Config) { cfg.GroupProtocol = member.ConsumerProtocol },
 	} {
 		t.Run(name, func(t *testing.T) {
 			test(t, 4, func(t *testing.T, p *pipeline) {
@@ -143,7 +147,8 @@ func TestRebalancesAbortNothing(t *testing.T) {
 					t.Errorf("Run returned %v, want nil", err)
 				}
 				b.WaitCommitted()
-				if p.expect(); w.Load() != 4*60 {
+				p.expect()
+				if w.Load() != 4*60 {
 					t.Errorf("got %d written records, want %d", w.Load(), 4*60)
 				}
 			})
@@ -165,7 +170,8 @@ func TestAnAutoBalanceMoveAbortsNothing(t *testing.T) {
 			time.Sleep(2 * time.Second)
 		}
 		fast.WaitCommitted()
-		if p.expect(); w.Load() != 4*45 || len(slow.Partitions()) >= 2 {
+		p.expect()
+		if w.Load() != 4*45 || len(slow.Partitions()) >= 2 {
 			t.Errorf("got %d written records and %d partitions on the slow member, want %d and fewer than 2", w.Load(), len(slow.Partitions()), 4*45)
 		}
 	})
@@ -199,7 +205,8 @@ func TestFailedTransactionsAreRepeated(t *testing.T) {
 					p.send(5)
 					p.Fake().ControlKey(int16(key), func(kmsg.Request) (kmsg.Response, error, bool) {
 						p.Fake().DropControl()
-						if time.AfterFunc(10*time.Second, p.Recover); c.applied {
+						time.AfterFunc(10*time.Second, p.Recover)
+						if c.applied {
 							p.Hang()
 							return nil, nil, false
 						}
@@ -246,7 +253,8 @@ func TestAFencedProducerSkipsWhatItsRivalCommitted(t *testing.T) {
 		p.commit("g.transact", 3, "")
 		m.ResumeAll()
 		m.WaitCommitted()
-		if p.expect(); rival.EndTransaction(t.Context(), kgo.TryCommit) == nil {
+		p.expect()
+		if rival.EndTransaction(t.Context(), kgo.TryCommit) == nil {
 			t.Error("the rival committed its open transaction, want it fenced")
 		}
 	})
