@@ -130,7 +130,8 @@ func (s *offsetStore) addGroup(ctx context.Context, client *kgo.Client) error {
 
 // save adds a position to the client's open transaction. kgo does that only for a group that it has joined.
 func (s *offsetStore) save(ctx context.Context, client *kgo.Client, coordinator kmsg.Requestor, next position) (err error) {
-	if next.Offset == s.pastEnd { // without topic IDs, this commit looks the same
+	note := s.at(next.Offset).Note()
+	if note == "" && next.Offset == s.pastEnd { // without topic IDs, this commit looks the same
 		s.pastEnd = 0
 	}
 	req := kmsg.NewPtrTxnOffsetCommitRequest()
@@ -141,7 +142,7 @@ func (s *offsetStore) save(ctx context.Context, client *kgo.Client, coordinator 
 	req.TransactionalID = s.transactionalID()
 	req.Group = s.group
 	req.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: s.partition.Topic, TopicID: s.topicID, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{
-		{Partition: s.partition.Number, Offset: next.Offset, LeaderEpoch: next.Epoch, Metadata: new(s.at(next.Offset).Note())},
+		{Partition: s.partition.Number, Offset: next.Offset, LeaderEpoch: next.Epoch, Metadata: &note},
 	}}}
 	resp, err := req.RequestWith(ctx, coordinator)
 	if err != nil {

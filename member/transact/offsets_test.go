@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member"
 )
 
 func TestSecondGroupIgnoresAnotherClustersOffset(t *testing.T) {
@@ -22,21 +23,23 @@ func TestSecondGroupIgnoresAnotherClustersOffset(t *testing.T) {
 }
 
 func TestSecondGroupIgnoresAnOffsetPastTheLogEnd(t *testing.T) {
-	test(t, 1, func(t *testing.T, p *pipeline) {
-		p.commit("g", 0, "")
-		p.commit("g.transact", 3, "")
-		m := p.start(config(), forward)
-		time.Sleep(10 * time.Second)
-		// The next producer reads the offset again, when it is within the log.
-		p.Fake().ControlKey(int16(kmsg.EndTxn), func(req kmsg.Request) (kmsg.Response, error, bool) {
-			resp := req.ResponseKind().(*kmsg.EndTxnResponse)
-			resp.ErrorCode = kerr.ProducerFenced.Code
-			return resp, nil, true
+	for _, records := range []int{3, 5} { // with 3, the failed transaction has the same offset
+		test(t, 1, func(t *testing.T, p *pipeline) {
+			p.commit("g", 0, "")
+			p.commit("g.transact", 3, "")
+			m := p.start(config(), forward)
+			time.Sleep(10 * time.Second)
+			// The next producer reads the offset again, when it is within the log.
+			p.Fake().ControlKey(int16(kmsg.EndTxn), func(req kmsg.Request) (kmsg.Response, error, bool) {
+				resp := req.ResponseKind().(*kmsg.EndTxnResponse)
+				resp.ErrorCode = kerr.ProducerFenced.Code
+				return resp, nil, true
+			})
+			p.send(records)
+			m.WaitCommitted()
+			p.expect()
 		})
-		p.send(5)
-		m.WaitCommitted()
-		p.expect()
-	})
+	}
 }
 
 func TestSecondGroupIsReadBeforeTheResetOffsetIsCommitted(t *testing.T) {
@@ -69,4 +72,33 @@ func TestSecondGroupWithoutAnOffsetLetsTheResetOffsetBeCommitted(t *testing.T) {
 			t.Errorf("got %+v and %v, want the offset 5 with a fencing token", got, err)
 		}
 	})
+}
+
+func TestSecondGroupDecidesWhetherAMemberThatNeverRanCommits(t *testing.T) {
+	for name, c := range map[string]struct {
+		group   string
+		without []int
+	}{
+		"it has an offset": {"g.transact", []int{0, 1}},
+		"it has none":      {"other", []int{0, 1, 2, 3, 4}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			test(t, 1, func(t *testing.T, p *pipeline) {
+				p.send(5)
+				p.commit(c.group, 2, "")
+				atEnd := kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd())
+				m, err := member.New(config(append(p.Client(), atEnd)...))
+				if err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(10 * time.Second)
+				if err := m.Close(t.Context()); err != nil {
+					t.Fatal(err)
+				}
+				p.send(1)
+				p.start(config(atEnd), forward).WaitCommitted()
+				p.expect(c.without...)
+			})
+		})
+	}
 }

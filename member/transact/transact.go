@@ -45,8 +45,6 @@ type Transform func(ctx context.Context, record *kgo.Record) ([]*kgo.Record, err
 //
 // [member.Member.Seek] cannot repeat output: all records before the last committed
 // transaction's offset are skipped.
-//
-// Call Run right after [member.New]. Until then, the member does not know of the second group.
 func Run(ctx context.Context, m *member.Member, transform Transform) error {
 	return RunWith(ctx, m, Config{}, transform)
 }
