@@ -13,8 +13,8 @@ require (
 	github.com/containerd/errdefs v1.0.0
 	github.com/go-zookeeper/zk v1.0.4
 	github.com/groupkit/groupkit v0.0.0-20261229053754-1c3935bfa9ad
-	github.com/groupkit/groupkit/plugin/otel v0.0.0-00010101000000-000000000000
-	github.com/groupkit/groupkit/simulate v0.0.0-00010101000000-000000000000
+	github.com/groupkit/groupkit/plugin/otel v0.0.0-20261229053754-1c3935bfa9ad
+	github.com/groupkit/groupkit/simulate v0.0.0-20261229053754-1c3935bfa9ad
 	github.com/moby/docker-image-spec v1.3.1
 	github.com/moby/moby/api v1.57.1
 	github.com/moby/moby/client v0.6.4

@@ -1,4 +1,5 @@
 // Package cluster runs real Kafka clusters in containers for tests, and injects faults into them.
+// Other modules can import it; docs/library/real-kafka.md has the setup and a complete test.
 //
 //	func TestMain(m *testing.M) { cluster.Main(m) }
 //
@@ -52,6 +53,8 @@
 // A test's cluster is removed when the test ends. If the process exits first, by a panic, any
 // signal or go test's -timeout, its reaper removes the cluster. The reaper is a second process of
 // the same program, and exits at most 45 s after the first.
+//
+// The package turns off testcontainers' own reaper, Ryuk, for the whole process.
 //
 // If the reaper is killed too, the next run cleans up. Labels identify the owning process by PID,
 // start time, boot and machine, so the resources of a live process are never removed.

@@ -17,8 +17,8 @@ import (
 
 // ErrNoEngine is returned if no Docker engine responds.
 var ErrNoEngine = errors.New("no Docker engine responds: start Docker or set DOCKER_HOST, " +
-	"or run the tests with `make test` or `integration/engine.sh run -- go test ./...`, " +
-	"which install and start an engine on Debian as root")
+	"or, as root on Debian, use groupkit's `integration/engine.sh run -- go test ./...`, " +
+	"which installs and starts an engine")
 
 // localhost is the only address of this machine that the clusters listen on.
 const localhost = "127.0.0.1"
