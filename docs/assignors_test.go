@@ -21,8 +21,9 @@ var sampleAssignors = []struct {
 	start   string // of the sample's first statement
 	options string // of assigntest.Check
 }{
-	{"README.md", "byNumber :=", simpleSample},
+	{"README.md", "byNumber :=", ""},
 	{"docs/library/custom-assignors.md", "priority :=", `Label("priority", "1", "2", "")`},
+	{realKafkaPage, "bySize :=", `Label("size", "small", "large")`},
 	{"assign/example_recipes_test.go", "chosen :=", simpleSample + `, Topics(assign.Topic{Name: "orders", Partitions: 6})`},
 	{"assign/example_recipes_test.go", "active :=", ""},
 	{"assign/example_recipes_test.go", `assignor := assign.New("tenants"`, `Topics(assign.Topic{Name: "a.logs", Partitions: 3}, assign.Topic{Name: "a.spans", Partitions: 2}, assign.Topic{Name: "b.logs"})`},

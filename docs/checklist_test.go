@@ -22,7 +22,6 @@ func checklistConfig() member.Config {
 		Group:           "billing",
 		Topics:          []string{"orders"},
 		HandOver:        true,
-		AutoBalance:     true,
 		StallTimeout:    5 * time.Minute,
 		DeadLetterTopic: "orders.dead",
 		OnFailure:       member.DeadLetterPermanent,

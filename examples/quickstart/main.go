@@ -3,7 +3,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -34,13 +33,23 @@ func main() {
 func run(ctx context.Context, brokers []string) error {
 	// The assignor runs on the group leader when the group rebalances.
 	byNumber := assign.New("by-number", func(g assign.Group) (assign.Plan, error) {
-		members := slices.SortedFunc(slices.Values(g.Members), func(a, b assign.Member) int {
-			return cmp.Compare(a.ID, b.ID)
-		})
 		plan := assign.NewPlan(g)
 		for _, topic := range g.Topics {
+			var active, draining []string
+			for _, m := range g.Members {
+				subscribed := slices.Contains(m.Topics, topic.Name)
+				if subscribed && m.Draining {
+					draining = append(draining, m.ID)
+				} else if subscribed {
+					active = append(active, m.ID)
+				}
+			}
+			if len(active) == 0 {
+				active = draining // every partition needs an owner
+			}
+			slices.Sort(active)
 			for p := range topic.Partitions {
-				plan.Give(members[int(p)%len(members)].ID, topic.Name, p)
+				plan.Give(active[int(p)%len(active)], topic.Name, p)
 			}
 		}
 		return plan, nil
