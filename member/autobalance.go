@@ -96,6 +96,6 @@ func (cfg *Config) checkAutoBalance() error {
 
 // ignoresWeights reports whether a is a built-in assignor that does not use assign.Topic.Weights.
 func ignoresWeights(a assign.Assignor) bool {
-	blind := []assign.Assignor{assign.Range(), assign.RoundRobin(), assign.Sticky(), assign.Rendezvous{}, &assign.Rendezvous{}, assign.Failover{}, &assign.Failover{}}
-	return slices.ContainsFunc(blind, func(b assign.Assignor) bool { return reflect.TypeOf(a) == reflect.TypeOf(b) })
+	unweighted := []assign.Assignor{assign.Range(), assign.RoundRobin(), assign.Sticky(), assign.Rendezvous{}, &assign.Rendezvous{}, assign.Failover{}, &assign.Failover{}}
+	return slices.ContainsFunc(unweighted, func(b assign.Assignor) bool { return reflect.TypeOf(a) == reflect.TypeOf(b) })
 }

@@ -22,7 +22,10 @@ import (
 
 // runAutoBalanced runs a member whose handler takes the given time per record, in a pool with one slot.
 func runAutoBalanced(t *testing.T, k *membertest.Kafka, cfg member.Config, takes time.Duration) *member.Member {
-	cfg.Group, cfg.Topics, cfg.AutoBalance, cfg.Client = "g", []string{"t"}, true, k.Client()
+	cfg.Group = "g"
+	cfg.Topics = []string{"t"}
+	cfg.AutoBalance = true
+	cfg.Client = k.Client()
 	m, err := member.New(cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -127,7 +130,9 @@ func TestAutoBalanceRejectsContradictions(t *testing.T) {
 		"AutoBalance and ReplanOnLoad":     {HooksConfig: member.HooksConfig{ReplanOnLoad: member.LoadPolicy{Every: time.Second}}},
 		"ignores weights":                  {HooksConfig: member.HooksConfig{Protocols: []member.Protocol{{Assignor: assign.CooperativeSticky()}, {Assignor: assign.Balanced{}}}}},
 	} {
-		cfg.Group, cfg.Topics, cfg.AutoBalance = "g", []string{"t"}, true
+		cfg.Group = "g"
+		cfg.Topics = []string{"t"}
+		cfg.AutoBalance = true
 		if _, err := member.New(cfg); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want an error with %q", err, want)
 		}
@@ -223,7 +228,8 @@ func TestAutoBalanceRespectsOtherOptions(t *testing.T) {
 		owners := map[string][]string{"t": make([]string, 6), "u": make([]string, 6)}
 		for name, m := range members {
 			for _, p := range m.Partitions() {
-				if owners[p.Topic][p.Partition] = name; p.Lag > 6 {
+				owners[p.Topic][p.Partition] = name
+				if p.Lag > 6 {
 					t.Errorf("got a lag of %d in %s/%d, want at most a second of records", p.Lag, p.Topic, p.Partition)
 				}
 			}

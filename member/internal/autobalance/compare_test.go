@@ -27,7 +27,9 @@ func drawWorkload(seed uint64) (scenario, string) {
 		return found
 	}
 
-	rates, costs, sum := make([]float64, live), make([]float64, live), 0.0
+	rates := make([]float64, live)
+	costs := make([]float64, live)
+	sum := 0.0
 	var rateSpread, costSpread float64
 	switch {
 	case has(0.35, "hot partitions"):
@@ -47,7 +49,10 @@ func drawWorkload(seed uint64) (scenario, string) {
 	rate := func(n int, _ float64) float64 { return rates[n] * busy * float64(s.members) / sum }
 
 	if has(0.3, "bursts") {
-		steady, period, duty, height := rate, between(60, 300), between(0.1, 0.25), between(3, 8)
+		steady := rate
+		period := between(60, 300)
+		duty := between(0.1, 0.25)
+		height := between(3, 8)
 		rate = func(n int, at float64) float64 {
 			if rand.NewPCG(seed<<32+uint64(at/period/duty+float64(n)*math.Phi), uint64(n)).Uint64()%1000 < uint64(1000*duty) {
 				return steady(n, at) * height / (1 + duty*(height-1))

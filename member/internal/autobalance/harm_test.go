@@ -60,7 +60,8 @@ func TestFailureModes(t *testing.T) {
 		{name: "catching up after an outage", s: steady(scenario{concurrency: 1, script: outage}, flat(0.08))},
 		{name: "a pool catches up after an outage", s: steady(scenario{pool: 1, script: outage}, flat(0.08))},
 		{name: "a shared downstream slows down", s: steady(scenario{concurrency: 1, speed: func(m int, at float64) float64 {
-			if at -= 4 * float64(m); at > 300 && at < 500 {
+			at -= 4 * float64(m)
+			if at > 300 && at < 500 {
 				return 0.4
 			}
 			return 1
@@ -86,7 +87,8 @@ func TestFailureModes(t *testing.T) {
 			var missed int
 			for _, seed := range seeds() {
 				w := test.s.run(t, seed)
-				if w.rebalances != test.rebalances || len(w.oversized) != test.oversized || test.check != nil && !test.check(w) {
+				checkFailed := test.check != nil && !test.check(w)
+				if w.rebalances != test.rebalances || len(w.oversized) != test.oversized || checkFailed {
 					missed++
 					t.Logf("seed %d: got %+v and utilizations %.2f, want %d rebalances, %d oversized partitions, and the check to hold", seed, w.result, w.utilizations(), test.rebalances, test.oversized)
 				}
@@ -152,7 +154,10 @@ func TestATroubledMemberIsRelieved(t *testing.T) {
 
 // six returns 15 minutes of six members with 36 partitions, and Poisson arrivals.
 func six(s scenario, work func(partition int, at float64) float64) scenario {
-	s.members, s.partitions, s.concurrency, s.poisson = 6, 36, 1, true
+	s.members = 6
+	s.partitions = 36
+	s.concurrency = 1
+	s.poisson = true
 	return steady(s, work)
 }
 

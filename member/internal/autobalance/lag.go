@@ -7,10 +7,10 @@ import (
 	"github.com/groupkit/groupkit/member/internal/meter"
 )
 
-// Lag is the truth against which the measurements are checked. It counts only if records wait for a slot of
+// The measurements are checked against lag. It counts only if records wait for a slot of
 // their owner, and not if the partition is stuck, failing or paused.
 
-// growthWindows is the number of consecutive windows in which lag must grow. A window lasts Policy.patience.
+// growthWindows is the number of consecutive windows in which lag must grow. A window lasts Policy.commitWindow.
 const growthWindows = 3
 
 // A growth follows the lag of a partition.
@@ -29,7 +29,7 @@ func (p *Policy) waits(part *partition) bool {
 // members of earlier releases do not, only the time since its last commit can tell.
 func (p *Policy) isStuck(part *partition) bool {
 	if part.context.State == meter.Unreported {
-		return p.observed-part.movedAt > p.patience
+		return p.observed-part.movedAt > p.commitWindow
 	}
 	return part.context.State == meter.Held && part.lag() > 0
 }
@@ -43,48 +43,61 @@ func (p *Policy) backlog(part *partition) float64 {
 }
 
 func (p *Policy) followLag(part *partition) {
-	g, now, lag := &part.growth, p.observed, part.lag()
-	due := now >= g.at+p.patience && part.movedAt > g.at // lag always grows between two commits
-	if !p.waits(part) || part.cold || due && lag <= g.lag {
+	g := &part.growth
+	now := p.observed
+	lag := part.lag()
+	due := now >= g.at+p.commitWindow && part.movedAt > g.at // lag always grows between two commits
+	stoppedGrowing := due && lag <= g.lag
+	if !p.waits(part) || part.cold || stoppedGrowing {
 		*g = growth{at: now, lag: lag, since: now, from: lag}
 	} else if due {
-		g.windows, g.at, g.lag = g.windows+1, now, lag
+		g.windows++
+		g.at = now
+		g.lag = lag
 	}
 }
 
 // growthRate returns by how many offsets per second the lag grows, or 0 unless it does so steadily.
 func (p *Policy) growthRate(part *partition) float64 {
-	g, rate := part.growth, part.rate.Value()
+	g := part.growth
+	rate := part.rate.Value()
 	if g.windows < growthWindows || g.lag-g.from < rate*p.usualLag+3*math.Sqrt(rate*(g.at-g.since)) {
 		return 0
 	}
 	return (g.lag - g.from) / (g.at - g.since)
 }
 
-// believeLag raises the weights of a member's partitions whose lag grows, until they explain that growth.
+// raiseWeightsForLag raises the weights of a member's partitions whose lag grows, until they explain that growth.
 // For example, costs assume full batches, but a hot partition may wait for its neighbors' small ones.
-func (p *Policy) believeLag(l *loads, m *memberLoad, owned []assign.TopicPartitions, costs map[string][]float64) {
+func (p *Policy) raiseWeightsForLag(l *loads, m *memberLoad, owned []assign.TopicPartitions, costs map[string][]float64) {
 	var growing []*demand
 	var weight float64
 	missing := m.capacity
 	for _, tp := range owned {
-		parts, demands := p.topics[tp.Topic], l.topics[tp.Topic]
+		parts := p.topics[tp.Topic]
+		demands := l.topics[tp.Topic]
 		for _, n := range tp.Partitions {
 			if int(n) >= min(len(parts), len(demands)) {
 				continue
 			}
-			part, d, cost := &parts[n], &demands[n], costs[tp.Topic][n]
-			if part.coldAt > 0 && p.observed < part.coldAt+growthWindows*p.patience {
+			part := &parts[n]
+			d := &demands[n]
+			cost := costs[tp.Topic][n]
+			if part.coldAt > 0 && p.observed < part.coldAt+growthWindows*p.commitWindow {
 				return // a cold partition slows down its neighbors too
 			}
 			missing -= max(d.weight, part.rate.Value()*cost)
 			if rate := p.growthRate(part); rate > 0 && d.weight > 0 {
-				growing, weight, missing = append(growing, d), weight+d.weight, missing+rate*cost
+				growing = append(growing, d)
+				weight += d.weight
+				missing += rate * cost
 			}
 		}
 	}
 	for _, d := range growing {
 		more := min(max(missing, 0)*d.weight/weight, d.most-d.weight)
-		d.weight, l.mean, m.latest = d.weight+more, l.mean+more/l.total, m.latest+more/m.capacity
+		d.weight += more
+		l.mean += more / l.total
+		m.latest += more / m.capacity
 	}
 }

@@ -63,7 +63,7 @@ type memberLoad struct {
 	backlog          float64 // seconds of work
 	waiting          float64 // the part of the backlog that more capacity would clear
 	drifts           bool    // its costs are changing
-	sick             bool    // most of its partitions fail or are stuck
+	unhealthy        bool    // most of its partitions fail or are stuck
 }
 
 // measure returns the loads of g, whose members own the given partitions.
@@ -76,25 +76,7 @@ func (p *Policy) measure(g assign.Group, owned assign.Assignment) *loads {
 	s := newSpeeds(known, declared)
 
 	l := &loads{topics: make(map[string][]demand, len(g.Topics)), members: make(map[string]*memberLoad, len(g.Members))}
-	largest, speeds := 0.0, make(map[string]pastSpeed, len(g.Members))
-	for i := range g.Members {
-		id := g.Members[i].ID
-		m := &memberLoad{capacity: s.capacity(id, declared[id]), declared: declared[id]}
-		if w := s.writers[id]; w != nil {
-			m.limit, m.reports = w.newest.limit, true
-			l.limited = l.limited || m.limit != memberbytes.NoLimit
-		}
-		if past, ok := p.speeds[id]; ok && owned.Count(id) == 0 && p.observed < past.at+linkLifetime {
-			m.capacity = min(m.capacity, past.capacity)
-			speeds[id] = pastSpeed{m.capacity, past.at}
-		} else if m.reports && owned.Count(id) > 0 {
-			speeds[id] = pastSpeed{m.capacity, p.observed}
-		}
-		if l.members[id] = m; !g.Members[i].Draining {
-			l.total, largest = l.total+m.capacity, max(largest, m.capacity)
-		}
-	}
-	l.total, largest, p.speeds = cmp.Or(l.total, 1), cmp.Or(largest, 1), speeds
+	largest := p.measureMembers(l, g, owned, s, declared)
 
 	costs, neutral := s.costs(known)
 	l.cold = typicalCold(known)
@@ -103,7 +85,8 @@ func (p *Policy) measure(g assign.Group, owned assign.Assignment) *loads {
 		demands := make([]demand, max(t.Partitions, 0))
 		rates, variances, persistence := p.traffic[t.Name].forecast(known[i])
 		for n := range min(len(demands), len(known[i])) {
-			part, cost := &known[i][n], costs[i][n]
+			part := &known[i][n]
+			cost := costs[i][n]
 			r, rate := part.report, rates[n]
 			d := demand{weight: rate * cost, variance: variances[n]*square(cost) + square(rate*cost*r.err)}
 			most := largest // a partition cannot be split, so it uses no more than one member or one slot
@@ -112,22 +95,27 @@ func (p *Policy) measure(g assign.Group, owned assign.Assignment) *loads {
 			}
 			if r.cost > 0 && (!r.keyed || r.limit == memberbytes.KnownLimit) {
 				least := d.weight - 2*math.Sqrt(d.variance)
-				if d.excess = least / most; !r.keyed && r.limit == memberbytes.NoLimit { // then a slow owner keeps it
+				d.excess = least / most
+				if !r.keyed && r.limit == memberbytes.NoLimit { // then a slow owner keeps it
 					d.excess = least / cost * r.cost
 				}
 			}
 			if d.weight > most {
-				d.weight, d.variance = most, d.variance*square(most/d.weight)
+				d.variance *= square(most / d.weight)
+				d.weight = most
 			}
 			d.catchUp = persistence * min(max(part.lag()-rate*p.usualLag, 0)*cost/catchUpTime, maxCatchUp*d.weight)
-			if d.most, d.cold = most, part.cold; p.waits(part) {
+			d.most = most
+			d.cold = part.cold
+			if p.waits(part) {
 				d.backlog = p.backlog(part) * cost
 			}
 			demands[n] = d
 		}
 		fillUnknown(demands, known[i])
 		for _, d := range demands {
-			l.mean, l.bursty = l.mean+d.weight/l.total, l.bursty+(1-persistence)*d.weight/l.total
+			l.mean += d.weight / l.total
+			l.bursty += (1 - persistence) * d.weight / l.total
 		}
 		l.topics[t.Name] = demands
 	}
@@ -140,11 +128,41 @@ func (p *Policy) measure(g assign.Group, owned assign.Assignment) *loads {
 		byName[t.Name] = costs[i]
 	}
 	for _, member := range g.Members {
-		id, m := member.ID, l.members[member.ID]
-		p.believeLag(l, m, owned[id], byName)
+		id := member.ID
+		m := l.members[member.ID]
+		p.raiseWeightsForLag(l, m, owned[id], byName)
 		p.sum(m, id, owned[id], l.topics, byName)
 	}
 	return l
+}
+
+// measureMembers adds the members and their capacities to l, and returns the largest capacity.
+func (p *Policy) measureMembers(l *loads, g assign.Group, owned assign.Assignment, s *speeds, declared map[string]float64) float64 {
+	largest := 0.0
+	speeds := make(map[string]pastSpeed, len(g.Members))
+	for i := range g.Members {
+		id := g.Members[i].ID
+		m := &memberLoad{capacity: s.capacity(id, declared[id]), declared: declared[id]}
+		if w := s.writers[id]; w != nil {
+			m.limit = w.newest.limit
+			m.reports = true
+			l.limited = l.limited || m.limit != memberbytes.NoLimit
+		}
+		if past, ok := p.speeds[id]; ok && owned.Count(id) == 0 && p.observed < past.at+linkLifetime {
+			m.capacity = min(m.capacity, past.capacity)
+			speeds[id] = pastSpeed{m.capacity, past.at}
+		} else if m.reports && owned.Count(id) > 0 {
+			speeds[id] = pastSpeed{m.capacity, p.observed}
+		}
+		l.members[id] = m
+		if !g.Members[i].Draining {
+			l.total += m.capacity
+			largest = max(largest, m.capacity)
+		}
+	}
+	l.total = cmp.Or(l.total, 1)
+	p.speeds = speeds
+	return cmp.Or(largest, 1)
 }
 
 // typicalCold returns the cold start with the median price.
@@ -167,7 +185,8 @@ func typicalCold(topics [][]partition) meter.Cold {
 // costs returns the seconds for which one offset of each partition occupies a typical member. Partitions
 // without a report have the mean of their topic, or else neutral, the mean of all. Deferred work has no cost.
 func (s *speeds) costs(topics [][]partition) (costs [][]float64, neutral float64) {
-	costs, means := make([][]float64, len(topics)), make([]float64, len(topics))
+	costs = make([][]float64, len(topics))
+	means := make([]float64, len(topics))
 	all := 0.0
 	for i, parts := range topics {
 		costs[i] = make([]float64, len(parts))
@@ -175,8 +194,10 @@ func (s *speeds) costs(topics [][]partition) (costs [][]float64, neutral float64
 		for n := range parts {
 			if r := parts[n].report; r.cost > 0 {
 				costs[i][n] = s.share(r) * s.capacity(r.writer, 1)
-				reported, all = reported+1, all+1
-				means[i], neutral = means[i]+(costs[i][n]-means[i])/reported, neutral+(costs[i][n]-neutral)/all
+				reported++
+				all++
+				means[i] += (costs[i][n] - means[i]) / reported
+				neutral += (costs[i][n] - neutral) / all
 			}
 		}
 	}
@@ -212,31 +233,41 @@ func (p *Policy) sum(m *memberLoad, id string, owned []assign.TopicPartitions, d
 	var variance, current, settled, noise float64
 	var active, troubled int
 	for _, tp := range owned {
-		parts, demands, costs := p.topics[tp.Topic], demands[tp.Topic], costs[tp.Topic]
+		parts := p.topics[tp.Topic]
+		demands := demands[tp.Topic]
+		costs := costs[tp.Topic]
 		for _, n := range tp.Partitions {
 			if n < 0 || int(n) >= min(len(parts), len(demands)) {
 				continue
 			}
-			part, d, cost := &parts[n], demands[n], costs[n]/m.capacity
-			m.utilization, variance = m.utilization+d.weight/m.capacity, variance+d.variance
-			m.latest, m.backlog = m.latest+part.latest*cost, m.backlog+part.lag()*cost
+			part := &parts[n]
+			d := demands[n]
+			cost := costs[n] / m.capacity
+			m.utilization += d.weight / m.capacity
+			variance += d.variance
+			m.latest += part.latest * cost
+			m.backlog += part.lag() * cost
 			m.waiting += d.backlog / m.capacity
 
 			switch {
 			case part.delayed: // a retry topic collects the records that fail on any member
 			case p.isStuck(part) || part.failing:
-				active, troubled = active+1, troubled+1
-			case part.rate.Value()*p.patience >= 1:
+				active++
+				troubled++
+			case part.rate.Value()*p.commitWindow >= 1:
 				active++
 			}
 			if r := part.report; r.writer == id {
-				current, settled, noise = current+d.weight, settled+d.weight*part.settled*r.slots/r.cost, noise+square(d.weight*r.err)
+				current += d.weight
+				settled += d.weight * part.settled * r.slots / r.cost
+				noise += square(d.weight * r.err)
 			}
 		}
 	}
 	m.err = math.Sqrt(variance) / m.capacity
-	m.drifts = m.limit != memberbytes.NoLimit && math.Abs(current-settled) > max(0.12*min(current, settled), 0.05*m.capacity)+math.Sqrt(noise)
-	m.sick = 2*troubled > active
+	tolerance := max(0.12*min(current, settled), 0.05*m.capacity) + math.Sqrt(noise)
+	m.drifts = m.limit != memberbytes.NoLimit && math.Abs(current-settled) > tolerance
+	m.unhealthy = 2*troubled > active
 }
 
 // sharingBacklogs returns a copy of l whose weights leave room to clear all backlogs at the same time.
@@ -262,7 +293,8 @@ func (l *loads) sharingBacklogs() *loads {
 
 // apply returns a copy of g with weights and capacities.
 func (l *loads) apply(g assign.Group, owned assign.Assignment) assign.Group {
-	g.Members, g.Topics = slices.Clone(g.Members), slices.Clone(g.Topics)
+	g.Members = slices.Clone(g.Members)
+	g.Topics = slices.Clone(g.Topics)
 	partitions := 0
 	for _, t := range g.Topics {
 		partitions += int(t.Partitions)
@@ -273,26 +305,27 @@ func (l *loads) apply(g assign.Group, owned assign.Assignment) assign.Group {
 		t.Weights = weights(l.topics[t.Name], padding)
 	}
 
-	var sick []int
+	var unhealthy []int
 	for i := range g.Members {
 		m := &g.Members[i]
 		if load := l.members[m.ID]; load != nil {
-			if m.Capacity = load.capacity; load.sick {
-				sick = append(sick, i)
+			m.Capacity = load.capacity
+			if load.unhealthy {
+				unhealthy = append(unhealthy, i)
 			}
 			if m.MaxWeight > 0 { // padding is not load
 				m.MaxWeight += padding * math.Ceil(float64(partitions)*load.capacity/l.total)
 			}
 		}
 	}
-	if len(sick) == 0 || 2*len(sick) > len(g.Members) { // if most fail, the cause is not in the members
+	if len(unhealthy) == 0 || 2*len(unhealthy) > len(g.Members) { // if most fail, the cause is not in the members
 		return g
 	}
 	spared := g
 	spared.Members = slices.Clone(g.Members)
-	for _, i := range sick {
+	for _, i := range unhealthy {
 		m := &spared.Members[i]
-		if len(sick)*partitions <= maxRefusals {
+		if len(unhealthy)*partitions <= maxRefusals {
 			m.Refused = append(slices.Clip(m.Refused), others(g.Topics, owned[m.ID])...)
 		} else if count := int32(owned.Count(m.ID)); m.MaxPartitions == 0 || count < m.MaxPartitions {
 			m.MaxPartitions = count
@@ -324,7 +357,8 @@ func weights(demands []demand, padding float64) []float64 {
 	}
 	list := make([]float64, len(demands))
 	for n, d := range demands {
-		if list[n] = d.weight + padding; scatter <= noise {
+		list[n] = d.weight + padding
+		if scatter <= noise {
 			list[n] = mean + padding
 		}
 		list[n] += d.catchUp

@@ -77,17 +77,20 @@ func (s scenario) runMembers(t *testing.T, k *membertest.Kafka, seed uint64) (r 
 			n += s.split
 		}
 		p := &parts[n]
-		if first > p.next || first < p.next && s.hang.to == 0 && s.changes == nil {
+		wronglyRedelivered := first < p.next && s.hang.to == 0 && s.changes == nil
+		if first > p.next || wronglyRedelivered {
 			t.Errorf("got offset %d of partition %d, want %d", first, n, p.next)
 		}
 		if p.owner != id && (p.owner >= 0 || id >= s.members) {
-			if p.moved = now(); now() > s.settle {
+			p.moved = now()
+			if now() > s.settle {
 				r.moves++
 			}
 		}
 		for p.owner = id; p.next < first+len(records) && now() < s.length; p.next++ {
 			wait := now() - p.written[p.next]
-			if r.longest = max(r.longest, wait); now() > s.settle {
+			r.longest = max(r.longest, wait)
+			if now() > s.settle {
 				waits = append(waits, wait)
 			}
 		}
@@ -124,7 +127,9 @@ func (s scenario) runMembers(t *testing.T, k *membertest.Kafka, seed uint64) (r 
 		start()
 	}
 
-	arrivals, tick, changes := s.arrivals, arrivalTick, s.changes
+	arrivals := s.arrivals
+	tick := arrivalTick
+	changes := s.changes
 	if arrivals == nil {
 		arrivals, tick = s.regularArrivals(), 1
 	}

@@ -32,7 +32,8 @@ func (d *Decision) Preview(a assign.Assignor) (Preview, error) {
 	highest := -1.0
 	for _, c := range d.Changes {
 		if c.Before > highest && slices.Contains(d.inNeed, c.Member) {
-			preview.Busiest, highest = c.Member, c.Before
+			preview.Busiest = c.Member
+			highest = c.Before
 		}
 	}
 	for _, m := range assign.Diff(p.owned, plan.Assignment) {

@@ -74,7 +74,9 @@ type hang struct {
 }
 
 func (s scenario) withDefaults() scenario {
-	s.members, s.partitions, s.length = cmp.Or(s.members, 8), cmp.Or(s.partitions, 64), cmp.Or(s.length, 3600)
+	s.members = cmp.Or(s.members, 8)
+	s.partitions = cmp.Or(s.partitions, 64)
+	s.length = cmp.Or(s.length, 3600)
 	s.split, s.coldFor = cmp.Or(s.split, s.partitions), cmp.Or(s.coldFor, 60)
 	if s.speed == nil {
 		s.speed = func(int, float64) float64 { return 1 }
@@ -133,7 +135,10 @@ type agenda []event
 func (a agenda) Len() int      { return len(a) }
 func (a agenda) Swap(i, j int) { a[i], a[j] = a[j], a[i] }
 func (a agenda) Less(i, j int) bool {
-	return a[i].at < a[j].at || a[i].at == a[j].at && a[i].order < a[j].order
+	if a[i].at != a[j].at {
+		return a[i].at < a[j].at
+	}
+	return a[i].order < a[j].order
 }
 func (a *agenda) Push(e any) { *a = append(*a, e.(event)) }
 func (a *agenda) Pop() any   { e := (*a)[len(*a)-1]; *a = (*a)[:len(*a)-1]; return e }
@@ -323,7 +328,9 @@ func (w *world) dispatch(m *worker) {
 
 func (w *world) call(m *worker, p *partition) {
 	records := p.written[p.next:min(p.next+max(w.batch, 1), len(p.written))]
-	p.next, p.calls, m.calls = p.next+len(records), p.calls+1, m.calls+1
+	p.next += len(records)
+	p.calls++
+	m.calls++
 	took := w.duration(w.random, m.number, p.number, len(records), w.now, p.since) * (1 + w.crowding*float64(m.owned))
 	failed := w.fails != nil && w.fails(m.number, w.now)
 	if failed {
@@ -335,14 +342,18 @@ func (w *world) call(m *worker, p *partition) {
 	timing := p.meter.Begin(w.time())
 	serve := func() {
 		w.longest = max(w.longest, w.now-records[0])
-		if m.serving++; w.now > w.settle {
+		m.serving++
+		if w.now > w.settle {
 			for _, at := range records {
 				w.waits = append(w.waits, w.now-at)
 			}
 		}
 		w.at(w.now+took, func() {
 			timing.End(w.time(), meter.Result{Handled: len(records), Single: w.batch == 0, Failed: failed})
-			p.handled, p.calls, m.calls, m.serving = p.handled+len(records), p.calls-1, m.calls-1, m.serving-1
+			p.handled += len(records)
+			p.calls--
+			m.calls--
+			m.serving--
 			if len(m.waiting) > 0 {
 				if w.randomPool {
 					i := w.random.IntN(len(m.waiting))
@@ -352,7 +363,8 @@ func (w *world) call(m *worker, p *partition) {
 				m.waiting = m.waiting[1:]
 				next()
 			}
-			if w.wake(p); p.owner != m {
+			w.wake(p)
+			if p.owner != m {
 				w.dispatch(m)
 			}
 		})
@@ -386,7 +398,10 @@ func (w *world) commit(p *partition) {
 
 func (w *world) give(p *partition, m *worker) {
 	topic, _ := w.locate(p.number)
-	p.owner, p.last, p.since, p.meter = m, m, w.now, m.meter.Partition(topic)
+	p.owner = m
+	p.last = m
+	p.since = w.now
+	p.meter = m.meter.Partition(topic)
 	p.meter.Inherit(p.stored.Metadata)
 	m.owned++
 	w.wake(p)
@@ -452,18 +467,21 @@ func (w *world) observe() {
 }
 
 func (w *world) check() {
-	if w.observe(); w.busy {
+	w.observe()
+	if w.busy {
 		return
 	}
 	proposal, oversized := w.policy.Check(w.group())
-	if w.oversized = append(w.oversized, oversized...); proposal == nil {
+	w.oversized = append(w.oversized, oversized...)
+	if proposal == nil {
 		return
 	}
 	decision, err := proposal.Plan(balanced)
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	if w.policy.Decide(decision); decision != nil {
+	w.policy.Decide(decision)
+	if decision != nil {
 		if *trace {
 			w.t.Logf("%4.0f s: %s\n  estimated %.2v\n  true %.2f", w.now, decision.Reason, decision.Changes, w.utilizations())
 		}
@@ -482,7 +500,8 @@ func (w *world) logMembers() {
 		var last memberbytes.Load
 		for _, p := range w.parts {
 			if load, ok := memberbytes.ReadLoad(p.stored.Metadata); ok && p.last.number == n {
-				if demand += load.Demand(); !load.Inherited {
+				demand += load.Demand()
+				if !load.Inherited {
 					last = load
 				}
 			}
@@ -503,7 +522,8 @@ func (w *world) utilizations() []float64 {
 
 // rebalance is a cooperative rebalance. Each of its two steps waits for a heartbeat.
 func (w *world) rebalance() {
-	if w.again = w.busy; w.busy {
+	w.again = w.busy
+	if w.busy {
 		return
 	}
 	w.busy = true
@@ -535,16 +555,20 @@ func (w *world) rebalance() {
 			if from == to {
 				continue
 			}
-			if w.allMoves++; w.now > w.settle {
+			w.allMoves++
+			if w.now > w.settle {
 				w.moves++
 			}
 			w.commit(p)
 			from.ready = slices.DeleteFunc(from.ready, func(other *partition) bool { return other == p })
-			p.owner, p.ready, from.owned = nil, false, from.owned-1
+			p.owner = nil
+			p.ready = false
+			from.owned--
 			w.at(w.now+3.5, func() { w.give(p, to) })
 		}
 		w.at(w.now+3.5, func() {
-			if w.busy = false; w.again {
+			w.busy = false
+			if w.again {
 				w.rebalance()
 			}
 		})

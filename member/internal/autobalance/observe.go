@@ -128,12 +128,18 @@ func (p *partition) addOffsets(now float64, s Sample) (changed bool) {
 	switch seconds := now - p.endAt; {
 	case s.End < 0:
 	case p.end < 0 || s.End < p.end:
-		p.span, p.end, p.endAt = 0, s.End, now
+		p.span = 0
+		p.end = s.End
+		p.endAt = now
 	case seconds >= 1:
 		changed = p.rate.Add(float64(s.End-p.end), seconds, seconds)
-		p.latest, p.span, p.end, p.endAt = float64(s.End-p.end)/seconds, seconds, s.End, now
+		p.latest = float64(s.End-p.end) / seconds
+		p.span = seconds
+		p.end = s.End
+		p.endAt = now
 	}
-	if s.Committed >= 0 && s.Committed != p.committed || p.lag() == 0 {
+	hasNewCommit := s.Committed >= 0 && s.Committed != p.committed
+	if hasNewCommit || p.lag() == 0 {
 		p.movedAt = now
 	}
 	if s.Committed >= 0 {
@@ -145,7 +151,8 @@ func (p *partition) addOffsets(now float64, s Sample) (changed bool) {
 func (p *partition) addNote(at time.Time, now, elapsed float64, s Sample) {
 	note, ok := memberbytes.ReadLoad(s.Metadata)
 	if ok && !note.At.Equal(p.noteAt) {
-		if p.noted = now; p.noteAt.IsZero() { // only the writer's clock can tell the age of the first note
+		p.noted = now
+		if p.noteAt.IsZero() { // only the writer's clock can tell the age of the first note
 			p.noted -= max(at.Sub(note.At).Seconds(), 0)
 		}
 		p.noteAt = note.At
@@ -153,9 +160,9 @@ func (p *partition) addNote(at time.Time, now, elapsed float64, s Sample) {
 	age := now - p.noted
 	if s.Committed >= 0 {
 		p.failing = note.Failing && (p.lag() > 0 || age <= staleNote)
-	}
-	if s.Committed >= 0 {
-		if p.context, p.cold = meter.ReadContext(s.Metadata), note.Inherited && age <= staleNote; p.cold {
+		p.context = meter.ReadContext(s.Metadata)
+		p.cold = note.Inherited && age <= staleNote
+		if p.cold {
 			p.coldAt = now
 		}
 	}
@@ -171,18 +178,25 @@ func (p *partition) addNote(at time.Time, now, elapsed float64, s Sample) {
 		p.report = report{}
 		p.link = nil
 	}
-	if note.Cost == 0 || note.Inherited && p.report.cost > 0 {
-		return
+	repeatsKnownCost := note.Inherited && p.report.cost > 0
+	if note.Cost != 0 && !repeatsKnownCost {
+		writer, _ := memberbytes.ReadFence(s.Metadata)
+		p.addReport(now, elapsed, note, writer)
 	}
+}
 
+// addReport records the cost in a note, and links it to the previous owner's if the partition has moved.
+func (p *partition) addReport(now, elapsed float64, note memberbytes.Load, writer string) {
 	r := report{cost: note.Cost, slots: note.Slots, err: note.Error, at: note.At.Unix(), noted: p.noted, limit: note.Limit, keyed: note.Keyed}
-	if writer, _ := memberbytes.ReadFence(s.Metadata); writer == p.report.writer {
+	if writer == p.report.writer {
 		r.writer = p.report.writer // so that the metadata is not retained
 	} else if !note.Inherited {
 		r.writer = writer
 	}
 	if r.writer != p.report.writer || p.report.cost == 0 {
-		if p.since, p.link = now, nil; p.report.writer != "" && r.writer != "" && r.noted-p.report.noted < 2*linkLearning {
+		p.since = now
+		p.link = nil
+		if p.report.writer != "" && r.writer != "" && r.noted-p.report.noted < 2*linkLearning {
 			p.link = &link{from: p.report, at: now}
 		}
 	}

@@ -76,7 +76,9 @@ func (o outcome) relieves(l *loads) bool {
 	if l.mean >= 1 && o.gain < overloadedGain*l.total {
 		return false
 	}
-	return o.relief >= minGain && o.gain >= minGain+l.movePrice()*o.moved && o.peakAfter <= o.peakBefore-minGain && o.caused <= o.avoided
+	worthTheMoves := o.gain >= minGain+l.movePrice()*o.moved
+	lowersPeak := o.peakAfter <= o.peakBefore-minGain
+	return o.relief >= minGain && worthTheMoves && lowersPeak && o.caused <= o.avoided
 }
 
 // catchesUp reports whether backlogs would be cleared in half the time.
@@ -90,7 +92,8 @@ func (p *Proposal) Plan(a assign.Assignor) (d *Decision, err error) {
 		d, err = p.plan(a, p.loads, p.atRisk, outcome.relieves)
 	}
 	if d == nil && err == nil && len(p.behind) > 0 && p.loads.mean < 1 {
-		if d, err = p.plan(a, p.loads.sharingBacklogs(), p.behind, outcome.catchesUp); d != nil {
+		d, err = p.plan(a, p.loads.sharingBacklogs(), p.behind, outcome.catchesUp)
+		if d != nil {
 			d.Reason += ", and shares out a backlog"
 		}
 	}
@@ -104,16 +107,26 @@ func (p *Proposal) plan(a assign.Assignor, l *loads, inNeed []string, helps func
 	if err != nil {
 		return nil, err
 	}
-	best, limit := p.predict(l, inNeed, plan.Assignment), 0
+	best := p.predict(l, inNeed, plan.Assignment)
+	limit := 0
 	if b, ok := a.(assign.Balanced); ok && b.MaxMoves == 0 && best.relief >= minGain {
 		net := func(o outcome) float64 { return o.gain - l.movePrice()*o.moved }
-		for n, runs, all := len(inNeed), 1, best.moves; n < all && runs < maxDryRuns; n, runs = 2*n, runs+1 {
+		allMoves := best.moves
+		for run := range maxDryRuns - 1 {
+			n := len(inNeed) << run
+			if n >= allMoves {
+				break
+			}
 			if plan, err = l.assign(g, limitMoves(a, n)); err != nil {
 				return nil, err
 			}
 			o := p.predict(l, inNeed, plan.Assignment)
-			if helps(o, l) && (!helps(best, l) || net(o) >= enoughGain*net(best) && (o.moves < best.moves || enoughGain*net(o) > net(best))) {
-				best, limit = o, n
+			gainsEnough := net(o) >= enoughGain*net(best)
+			gainsMore := enoughGain*net(o) > net(best)
+			isBetter := gainsEnough && (o.moves < best.moves || gainsMore)
+			if helps(o, l) && (isBetter || !helps(best, l)) {
+				best = o
+				limit = n
 			}
 		}
 	}
@@ -128,7 +141,8 @@ func (p *Proposal) plan(a assign.Assignor, l *loads, inNeed []string, helps func
 	var before, after float64
 	for _, c := range d.Changes {
 		if _, atRisk := slices.BinarySearch(inNeed, c.Member); atRisk || c.After > c.Before {
-			before, after = max(before, c.Before), max(after, c.After)
+			before = max(before, c.Before)
+			after = max(after, c.After)
 		}
 	}
 	d.Reason = fmt.Sprintf("AutoBalance: a member is at %.0f%% of its capacity; moving %d of the partitions leaves %.0f%%", 100*before, best.moves, 100*after)
@@ -155,20 +169,26 @@ func (p *Proposal) predict(l *loads, inNeed []string, target assign.Assignment) 
 	}
 	o := outcome{utilization: make(map[string]float64, len(l.members))}
 	for _, id := range p.owned.Members() {
-		before, after := l.share(id, p.owned[id], owners), l.share(id, target[id], owners)
+		before := l.share(id, p.owned[id], owners)
+		after := l.share(id, target[id], owners)
 		gain := (harm(before.steady+before.catchUp) - harm(after.steady+after.catchUp)) * l.members[id].capacity
 		if _, atRisk := slices.BinarySearch(inNeed, id); atRisk {
 			o.relief += gain
 		}
 		if after != before {
-			o.peakBefore, o.peakAfter = max(o.peakBefore, before.steady+before.catchUp-2*before.err), max(o.peakAfter, after.steady+after.catchUp)
-			o.catchUpBefore, o.catchUpAfter = max(o.catchUpBefore, before.clearing), max(o.catchUpAfter, after.clearing)
-			o.avoided, o.caused = max(o.avoided, before.backlog/2+max(before.steady-1, 0)*planTime), max(o.caused, after.overflow)
+			o.peakBefore = max(o.peakBefore, before.steady+before.catchUp-2*before.err)
+			o.peakAfter = max(o.peakAfter, after.steady+after.catchUp)
+			o.catchUpBefore = max(o.catchUpBefore, before.clearing)
+			o.catchUpAfter = max(o.catchUpAfter, after.clearing)
+			o.avoided = max(o.avoided, before.backlog/2+max(before.steady-1, 0)*planTime)
+			o.caused = max(o.caused, after.overflow)
 		}
-		o.utilization[id], o.gain = after.steady, o.gain+gain
+		o.utilization[id] = after.steady
+		o.gain += gain
 	}
 	for _, move := range assign.Diff(p.owned, target) {
-		o.moves, o.moved = o.moves+1, o.moved+l.topics[move.Topic][move.Partition].weight
+		o.moves++
+		o.moved += l.topics[move.Topic][move.Partition].weight
 	}
 	return o
 }
@@ -195,9 +215,13 @@ func (l *loads) share(id string, partitions []assign.TopicPartitions, owners map
 			if int(n) >= len(demands) {
 				continue
 			}
-			d, moves := demands[n], owners[tp.Topic][n] != id
-			s.steady, s.catchUp, s.backlog = s.steady+d.weight/capacity, s.catchUp+d.catchUp/capacity, s.backlog+d.backlog/capacity
-			s.err, s.clearing = s.err+d.variance, max(s.clearing, d.backlog/max(d.most-d.weight, minSpare))
+			d := demands[n]
+			moves := owners[tp.Topic][n] != id
+			s.steady += d.weight / capacity
+			s.catchUp += d.catchUp / capacity
+			s.backlog += d.backlog / capacity
+			s.err += d.variance
+			s.clearing = max(s.clearing, d.backlog/max(d.most-d.weight, minSpare))
 			if moves {
 				s.moved += d.weight / capacity
 			}

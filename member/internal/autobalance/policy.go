@@ -33,18 +33,18 @@ const (
 	driftPause = 45  // after a member's costs last changed
 	maxPause   = 240 // after which changing costs count as normal
 
-	minRest, maxRest = 10, 900 // after a rebalance; doubles with each
-	overloadRest     = 240     // the longest that an overloaded member waits
-	calmTime         = 120     // without a rebalance, after which the rest halves
-	retryTime        = 20      // after a dry run without a gain
+	minCooldown, maxCooldown = 10, 900 // after a rebalance; doubles with each
+	overloadCooldown         = 240     // the longest that an overloaded member waits
+	cooldownHalfLife         = 120     // without a rebalance, after which the cooldown halves
+	retryTime                = 20      // after a dry run without a gain
 
 	maxOversized = 8 // per check
 )
 
 // A Policy holds what a leader has learned about its group.
 type Policy struct {
-	patience float64 // how long a partition with lag may go without a commit, if its owner reports no state
-	usualLag float64 // of a partition that keeps up
+	commitWindow float64 // how long a partition with lag may go without a commit, if its owner reports no state
+	usualLag     float64 // of a partition that keeps up
 
 	mu       sync.Mutex
 	epoch    time.Time
@@ -58,12 +58,12 @@ type Policy struct {
 	oversized   map[Oversized]float64
 	pausedSince float64 // -1 unless costs are changing
 
-	rest, restEnd float64
-	retryAt       float64
-	silentAt      float64           // before which Silent returns nothing
-	decided       *Decision         // until a rebalance uses it
-	rebalanced    assign.Assignment // before the last decision
-	vetoed        bool              // the rebalance before that one moved nothing, as if OnPlan had vetoed it
+	cooldown, cooldownEnd float64
+	retryAt               float64
+	silentAt              float64           // before which Silent returns nothing
+	decided               *Decision         // until a rebalance uses it
+	rebalanced            assign.Assignment // before the last decision
+	vetoed                bool              // the rebalance before that one moved nothing, as if OnPlan had vetoed it
 }
 
 // A watch is the recent history of one member.
@@ -77,7 +77,7 @@ type watch struct {
 // New returns a policy for a group whose members commit at the given interval.
 func New(commitInterval time.Duration) *Policy {
 	return &Policy{
-		patience: max(30, 3*commitInterval.Seconds()), usualLag: 2 + commitInterval.Seconds(),
+		commitWindow: max(30, 3*commitInterval.Seconds()), usualLag: 2 + commitInterval.Seconds(),
 		topics: make(map[string][]partition), traffic: make(map[string]*traffic), pausedSince: -1,
 	}
 }
@@ -97,9 +97,20 @@ func (p *Policy) Forget() {
 	defer p.mu.Unlock()
 	clear(p.topics)
 	clear(p.traffic)
-	p.speeds, p.rebalanced, p.vetoed = nil, nil, false
-	p.epoch, p.observed, p.checked, p.pausedSince = time.Time{}, 0, 0, -1
-	p.watches, p.oversized, p.decided, p.rest, p.restEnd, p.retryAt, p.silentAt = nil, nil, nil, 0, 0, 0, 0
+	p.speeds = nil
+	p.rebalanced = nil
+	p.vetoed = false
+	p.epoch = time.Time{}
+	p.observed = 0
+	p.checked = 0
+	p.pausedSince = -1
+	p.watches = nil
+	p.oversized = nil
+	p.decided = nil
+	p.cooldown = 0
+	p.cooldownEnd = 0
+	p.retryAt = 0
+	p.silentAt = 0
 }
 
 // Weigh returns the input for a rebalance: a copy of g with weights and capacities, and a or a variant of
@@ -111,7 +122,8 @@ func (p *Policy) Weigh(g assign.Group, a assign.Assignor) (assign.Group, assign.
 	var l *loads
 	var run func(assign.Group, assign.Balanced) (assign.Plan, error)
 	if d := p.decided; d != nil && d.proposal.appliesTo(g, owned) {
-		l, run = d.loads, func(g assign.Group, b assign.Balanced) (assign.Plan, error) {
+		l = d.loads
+		run = func(g assign.Group, b assign.Balanced) (assign.Plan, error) {
 			return d.loads.assign(g, limitMoves(b, d.limit))
 		}
 	} else {
@@ -137,9 +149,11 @@ func (p *Policy) Check(g assign.Group) (*Proposal, []Oversized) {
 	owned := g.Ownership()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	l, now := p.measure(g, owned), p.observed
+	l := p.measure(g, owned)
+	now := p.observed
 	elapsed := min(now-p.checked, riskTime/2)
-	p.checked, p.decided = now, nil
+	p.checked = now
+	p.decided = nil
 
 	proposal := &Proposal{group: g, owned: owned, loads: l}
 	watches := make(map[string]watch, len(l.members))
@@ -148,7 +162,8 @@ func (p *Policy) Check(g assign.Group) (*Proposal, []Oversized) {
 	for _, id := range slices.Sorted(maps.Keys(l.members)) {
 		m := l.members[id]
 		w := p.watches[id].next(m, l, now, elapsed)
-		if watches[id] = w; m.reports {
+		watches[id] = w
+		if m.reports {
 			reporting++
 		}
 		if now < w.steadyAt {
@@ -161,7 +176,8 @@ func (p *Policy) Check(g assign.Group) (*Proposal, []Oversized) {
 			proposal.behind = append(proposal.behind, id)
 		}
 		if w.overloaded >= overloadChecks || w.atRisk >= riskTime {
-			proposal.atRisk, overloaded = append(proposal.atRisk, id), overloaded || w.overloaded >= overloadChecks
+			proposal.atRisk = append(proposal.atRisk, id)
+			overloaded = overloaded || w.overloaded >= overloadChecks
 		}
 	}
 	p.watches = watches
@@ -177,13 +193,18 @@ func (p *Policy) Check(g assign.Group) (*Proposal, []Oversized) {
 
 	oversized := p.findOversized(g, l, now)
 	if p.vetoed && !p.rebalanced.Equal(owned) { // the last rebalance went through
-		p.rest, p.restEnd, p.vetoed = minRest, now, false
+		p.cooldown = minCooldown
+		p.cooldownEnd = now
+		p.vetoed = false
 	}
-	restEnd := p.restEnd
+	cooldownEnd := p.cooldownEnd
 	if overloaded && !p.vetoed {
-		restEnd = min(restEnd, restEnd-p.rest+overloadRest)
+		cooldownEnd = min(cooldownEnd, cooldownEnd-p.cooldown+overloadCooldown)
 	}
-	if len(proposal.atRisk)+len(proposal.behind) == 0 || !l.watched || now < max(restEnd, p.retryAt) || shared && !p.pausedTooLong(now) {
+	needsRelief := len(proposal.atRisk)+len(proposal.behind) > 0
+	tooSoon := !l.watched || now < max(cooldownEnd, p.retryAt)
+	paused := shared && !p.pausedTooLong(now)
+	if !needsRelief || tooSoon || paused {
 		return nil, oversized
 	}
 	return proposal, oversized
@@ -201,10 +222,12 @@ func (l *loads) risk() float64 {
 
 func (w watch) next(m *memberLoad, l *loads, now, elapsed float64) watch {
 	least := m.utilization - certainty*m.err
-	if w.overloaded++; m.limit == memberbytes.NoLimit || least <= 1 || m.latest <= 1 || m.backlog < 1 {
+	w.overloaded++
+	if m.limit == memberbytes.NoLimit || least <= 1 || m.latest <= 1 || m.backlog < 1 {
 		w.overloaded = 0
 	}
-	if w.behind++; m.limit == memberbytes.NoLimit || m.waiting < max(minBacklog, l.cold.Price()/2) {
+	w.behind++
+	if m.limit == memberbytes.NoLimit || m.waiting < max(minBacklog, l.cold.Price()/2) {
 		w.behind = 0
 	}
 	if m.limit == memberbytes.KnownLimit && least > l.risk() {
@@ -247,7 +270,8 @@ func (p *Policy) findOversized(g assign.Group, l *loads, now float64) (found []O
 			case !known:
 				due[id] = now + riskTime
 			case now >= at && len(found) < maxOversized:
-				due[id], found = math.Inf(1), append(found, id)
+				due[id] = math.Inf(1)
+				found = append(found, id)
 			default:
 				due[id] = at
 			}
@@ -267,12 +291,15 @@ func (p *Policy) Decide(d *Decision) {
 		p.retryAt = now + retryTime
 		return
 	}
-	calm := math.Floor(max(now-p.restEnd, 0) / calmTime)
-	p.rest = min(max(2*p.rest/math.Exp2(calm), minRest), maxRest)
-	if p.vetoed = p.rebalanced.Equal(d.proposal.owned); p.vetoed {
-		p.rest = maxRest
+	halvings := math.Floor(max(now-p.cooldownEnd, 0) / cooldownHalfLife)
+	p.cooldown = min(max(2*p.cooldown/math.Exp2(halvings), minCooldown), maxCooldown)
+	p.vetoed = p.rebalanced.Equal(d.proposal.owned)
+	if p.vetoed {
+		p.cooldown = maxCooldown
 	}
-	p.restEnd, p.decided, p.rebalanced = now+p.rest, d, d.proposal.owned
+	p.cooldownEnd = now + p.cooldown
+	p.decided = d
+	p.rebalanced = d.proposal.owned
 	for id, w := range p.watches {
 		p.watches[id] = watch{driftingSince: w.driftingSince, steadyAt: w.steadyAt}
 	}

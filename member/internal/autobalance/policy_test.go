@@ -198,7 +198,9 @@ func TestGrowingLagIsOverloadOnlyIfRecordsWaitForTheirOwner(t *testing.T) {
 			for n := range 8 {
 				load, committed := memberbytes.Load{At: at, Rate: 10, Cost: 0.01, Slots: 1, Limit: memberbytes.KnownLimit}, 10*second
 				if n == 0 {
-					load.Failing, load.Inherited, committed = test.failing, test.cold, 5*min(second, cmp.Or(test.stopsAt, second))
+					load.Failing = test.failing
+					load.Inherited = test.cold
+					committed = 5 * min(second, cmp.Or(test.stopsAt, second))
 				}
 				reading["t"] = append(reading["t"], autobalance.Sample{End: 10 * second, Committed: committed,
 					Metadata: fmt.Sprint("m", n%4) + memberbytes.FenceNote + "1" + load.Note() + meter.Context{Saturated: !test.idle}.Note()})

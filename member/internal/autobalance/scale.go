@@ -25,7 +25,9 @@ import (
 
 const (
 	// The size changes when the utilization leaves the band, and then aims for the target.
-	lowUtilization, targetUtilization, highUtilization = 0.7, 0.75, 0.85
+	lowUtilization    = 0.7
+	targetUtilization = 0.75
+	highUtilization   = 0.85
 
 	sameCost       = 1.1 // the ratio up to which a cost counts as unchanged
 	sameThroughput = 1.25
@@ -101,7 +103,8 @@ func (s *Scaler) Sizing(now time.Time) memberbytes.Sizing {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	state := s.state
-	if state.Age = now.Sub(s.at); state.Needed == 0 || state.Age > relayTime {
+	state.Age = now.Sub(s.at)
+	if state.Needed == 0 || state.Age > relayTime {
 		return memberbytes.Sizing{}
 	}
 	return state
@@ -115,8 +118,11 @@ func (s *Scaler) Inherit(now time.Time, metadata string) {
 		return
 	}
 	note, _ := memberbytes.ReadLoad(metadata)
-	if at := now.Add(-max(now.Sub(note.At), 0)).Add(-note.Sizing.Age); note.Sizing.Needed > 0 && at.After(s.at) {
-		s.state, s.at = note.Sizing, at
+	noteAge := max(now.Sub(note.At), 0)
+	at := now.Add(-noteAge).Add(-note.Sizing.Age)
+	if note.Sizing.Needed > 0 && at.After(s.at) {
+		s.state = note.Sizing
+		s.at = at
 	}
 }
 
@@ -150,12 +156,12 @@ func (s *Scaler) update(now time.Time, w workload, owned assign.Assignment) {
 	s.followSurplus(now, w, n, size)
 	measurable := w.limited || w.bounded
 	switch {
-	case !measurable || now.Sub(t.startedAt) < holdTime:
+	case !measurable || now.Sub(t.startedAt) < holdTime: // nothing to base a size on
 	case short && w.limited:
 		if grown := s.grow(w, n, size); grown > size || settled {
 			state.Needed = grown
 		}
-	case short || !settled || w.incomplete:
+	case short || !settled || w.incomplete: // the load neither confirms the size nor allows a shrink
 	case t.lowSince.IsZero():
 		state.Needed = size
 	case now.Sub(t.lowSince) >= holdTime:
@@ -308,10 +314,15 @@ func (s *Scaler) settle(now time.Time, w workload) bool {
 	if state.Ceiling > 0 && max(throughput/state.Throughput, state.Throughput/throughput) > sameThroughput {
 		state.Ceiling, state.CeilingLeft = 0, 0 // the bottleneck is gone, or the members that left were useful after all
 	}
-	added, useful := float64(w.members-state.Members), throughput*state.Cost-float64(state.Members)
+	added := float64(w.members - state.Members)
+	useful := throughput*state.Cost - float64(state.Members)
 	if added > 0 && state.Needed > state.Members && useful < added/2 {
-		state.Ceiling, state.CeilingLeft, state.Throughput = state.Members+int(max(math.Round(useful), 0)), ceilingTime, throughput
+		state.Ceiling = state.Members + int(max(math.Round(useful), 0))
+		state.CeilingLeft = ceilingTime
+		state.Throughput = throughput
 	}
-	t.settling, state.Members, state.Cost = time.Time{}, w.members, w.cost
+	t.settling = time.Time{}
+	state.Members = w.members
+	state.Cost = w.cost
 	return true
 }

@@ -141,7 +141,9 @@ func TestScaleOfOneUnusualPartition(t *testing.T) {
 		"oversized":           {rate: 1000, lag: 1e6, want: Scale{Needed: 3, Work: 2, Limit: LimitedByPartitions}},
 		"keyed and unlimited": {rate: 1000, unlimited: true},
 	} {
-		g, p, s := assign.Group{Topics: []assign.Topic{{Name: "t", Partitions: 9}}}, New(time.Second), new(Scaler)
+		g := assign.Group{Topics: []assign.Topic{{Name: "t", Partitions: 9}}}
+		p := New(time.Second)
+		s := new(Scaler)
 		for n := range 3 {
 			g.Members = append(g.Members, assign.Member{ID: fmt.Sprint("m", n), Topics: []string{"t"}})
 		}
@@ -154,7 +156,8 @@ func TestScaleOfOneUnusualPartition(t *testing.T) {
 				}
 				samples[n] = Sample{End: rate * second, Committed: rate * second, Metadata: g.Members[n].ID + memberbytes.FenceNote + "1" + load.Note() + meter.Context{State: test.state}.Note()}
 			}
-			if samples[0].End += test.lag; test.stuck {
+			samples[0].End += test.lag
+			if test.stuck {
 				samples[0].Committed = 0
 			}
 			p.Observe(now, Reading{"t": samples})

@@ -50,7 +50,9 @@ type scaleScenario struct {
 }
 
 func scaleScenarios(seed uint64) []scaleScenario {
-	random, weights, total := rand.New(rand.NewPCG(seed, 0)), make([]float64, scalePartitions), 0.0
+	random := rand.New(rand.NewPCG(seed, 0))
+	weights := make([]float64, scalePartitions)
+	total := 0.0
 	for n := range weights {
 		weights[n] = min(math.Exp(1.2*random.NormFloat64()), 6)
 		total += weights[n]
@@ -100,7 +102,8 @@ func scaleScenarios(seed uint64) []scaleScenario {
 			}},
 		{name: "poison", members: 6, from: 5 * m, length: 25 * m, rate: even, least: 6, most: 6, rebalances: many,
 			handle: func(_ *deployment, _ *pod, r *kgo.Record) error {
-				if time.Sleep(recordTime); r.Partition == 7 && r.Offset == 200 {
+				time.Sleep(recordTime)
+				if r.Partition == 7 && r.Offset == 200 {
 					return errors.New("poison")
 				}
 				return nil
@@ -218,7 +221,9 @@ func TestAutoscaling(t *testing.T) {
 				membertest.Test(t, func(t *testing.T, k *membertest.Kafka) {
 					d := &deployment{scaleScenario: s, t: t, k: k, byLag: by == "lag", began: time.Now(), connections: make(chan struct{}, 6)}
 					p99 := d.run(rand.New(rand.NewPCG(*scaleSeed, 99)))
-					least, most, minutes := slices.Min(d.sizes), slices.Max(d.sizes), 0.0
+					least := slices.Min(d.sizes)
+					most := slices.Max(d.sizes)
+					minutes := 0.0
 					for _, n := range d.sizes {
 						minutes += float64(n) / 60
 					}
@@ -448,7 +453,8 @@ func (d *deployment) finish(records ...*kgo.Record) {
 	defer d.mu.Unlock()
 	for _, r := range records {
 		if n := r.Partition; int(r.Offset) == d.handled[n] {
-			if d.handled[n]++; d.written[n][r.Offset] >= d.from {
+			d.handled[n]++
+			if d.written[n][r.Offset] >= d.from {
 				d.waits = append(d.waits, (d.now() - d.written[n][r.Offset]).Seconds())
 			}
 		}

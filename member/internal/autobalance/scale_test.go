@@ -18,7 +18,8 @@ func BenchmarkLeader(b *testing.B) {
 	for m := range members {
 		id, owned := fmt.Sprint("m", m), assign.TopicPartitions{Topic: "t"}
 		for n := m * each; n < (m+1)*each; n++ {
-			if rates[n] = int64(2 + n%11); m%100 == 0 {
+			rates[n] = int64(2 + n%11)
+			if m%100 == 0 {
 				rates[n] *= 2
 			}
 			load := memberbytes.Load{At: epoch, Rate: float64(rates[n]), Cost: 0.001, Slots: 1, Limit: memberbytes.KnownLimit}
@@ -26,7 +27,9 @@ func BenchmarkLeader(b *testing.B) {
 		}
 		g.Members = append(g.Members, assign.Member{ID: id, Topics: []string{"t"}, Owned: []assign.TopicPartitions{owned}})
 	}
-	policy, now, interval := autobalance.New(time.Second), epoch, autobalance.Interval(len(samples))
+	policy := autobalance.New(time.Second)
+	now := epoch
+	interval := autobalance.Interval(len(samples))
 	var proposal *autobalance.Proposal
 	check := func() {
 		for n := range samples {

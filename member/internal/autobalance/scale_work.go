@@ -78,12 +78,15 @@ func (p *Policy) workload(g assign.Group, concurrency int) (w workload) {
 	for i, parts := range known {
 		factor, err := p.traffic[g.Topics[i].Name].correction(parts)
 		for n := range parts {
-			part, r := &parts[n], parts[n].report
+			part := &parts[n]
+			r := parts[n].report
 			if part.context.Source == meter.Unmeasured {
 				w.incomplete = true
 				continue
 			}
-			rate, cost, most := factor*part.rate.Value(), costs[i][n]/average, 1.0
+			rate := factor * part.rate.Value()
+			cost := costs[i][n] / average
+			most := 1.0
 			if r.cost > 0 && !r.keyed && r.limit != memberbytes.SuspectedLimit {
 				most /= s.slotsOf(r)
 			}
@@ -93,7 +96,10 @@ func (p *Policy) workload(g assign.Group, concurrency int) (w workload) {
 			if !part.failing && !p.isStuck(part) {
 				w.backlog += min(behind*cost/drainTime.Seconds(), most-steady)
 			}
-			w.steady, w.err, rates, demand = w.steady+steady, w.err+err*steady, rates+rate, demand+rate*cost
+			w.steady += steady
+			w.err += err * steady
+			rates += rate
+			demand += rate * cost
 			w.limited = w.limited || r.limit != memberbytes.NoLimit
 			w.proven = w.proven || r.limit == memberbytes.KnownLimit
 			w.waiting = w.waiting || (behind > 0 && p.waits(part))
@@ -117,7 +123,8 @@ func (p *Policy) workload(g assign.Group, concurrency int) (w workload) {
 	slices.Sort(w.large)
 	slices.Reverse(w.large)
 	w.useful = (active + atOnce - 1) / atOnce
-	w.err, w.cost = w.err/cmp.Or(w.steady, 1), cmp.Or(demand/cmp.Or(rates, 1), neutral/average)
+	w.err /= cmp.Or(w.steady, 1)
+	w.cost = cmp.Or(demand/cmp.Or(rates, 1), neutral/average)
 	return w
 }
 

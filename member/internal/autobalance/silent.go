@@ -19,6 +19,14 @@ type silence struct {
 	first, last float64
 }
 
+// implicates reports whether s, which may be nil, has lasted silentTime and may be that of the member.
+func (s *silence) implicates(member string) bool {
+	if s == nil || s.last < s.first+silentTime {
+		return false
+	}
+	return s.writer == member || s.writer == ""
+}
+
 func (p *partition) followSilence(now float64, s Sample) {
 	if s.Committed < 0 || p.committed < 0 || s.Committed == p.committed {
 		return
@@ -47,14 +55,14 @@ func (p *Policy) Silent(g assign.Group) (silent []string) {
 		for _, tp := range owned[id] {
 			for _, n := range tp.Partitions {
 				if parts := p.topics[tp.Topic]; int(n) < len(parts) {
-					s := parts[n].silence
 					measured = measured || parts[n].report.writer == id
-					unmeasured = unmeasured || s != nil && s.last >= s.first+silentTime && (s.writer == id || s.writer == "")
+					unmeasured = unmeasured || parts[n].silence.implicates(id)
 				}
 			}
 		}
 		if unmeasured && !measured {
-			silent, p.silentAt = append(silent, id), p.observed+silentInterval
+			silent = append(silent, id)
+			p.silentAt = p.observed + silentInterval
 		}
 	}
 	return silent

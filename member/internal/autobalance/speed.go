@@ -70,8 +70,10 @@ func newSpeeds(topics [][]partition, priors map[string]float64) *speeds {
 		w := s.writers[r.writer]
 		if w == nil {
 			w = &writer{newest: r, prior: math.Log(cmp.Or(priors[r.writer], 1)), precision: 1 / (priorSpread * priorSpread)}
-			w.speed, w.sum = w.prior, w.prior*w.precision
-			s.writers[r.writer], order = w, append(order, w)
+			w.speed = w.prior
+			w.sum = w.prior * w.precision
+			s.writers[r.writer] = w
+			order = append(order, w)
 		} else if r.at > w.newest.at {
 			w.newest = r
 		}
@@ -90,9 +92,12 @@ func newSpeeds(topics [][]partition, priors map[string]float64) *speeds {
 		s.compareWithin(parts)
 		for i := range parts {
 			if l := parts[i].link; l != nil {
-				from, to := find(l.from), find(l.to)
-				gap, precision := math.Log(s.share(l.from)/s.share(l.to)), 1/(square(l.from.err)+square(l.to.err)+square(linkSpread))
-				to.links, from.links = append(to.links, comparison{from, gap, precision}), append(from.links, comparison{to, -gap, precision})
+				from := find(l.from)
+				to := find(l.to)
+				gap := math.Log(s.share(l.from) / s.share(l.to))
+				precision := 1 / (square(l.from.err) + square(l.to.err) + square(linkSpread))
+				to.links = append(to.links, comparison{from, gap, precision})
+				from.links = append(from.links, comparison{to, -gap, precision})
 			}
 		}
 	}
@@ -105,7 +110,8 @@ func typicalSlots(writers []*writer) float64 {
 	var known []float64
 	highest := 1.0
 	for _, w := range writers {
-		if highest = max(highest, w.newest.slots); w.newest.limit == memberbytes.KnownLimit {
+		highest = max(highest, w.newest.slots)
+		if w.newest.limit == memberbytes.KnownLimit {
 			known = append(known, w.newest.slots)
 		}
 	}
@@ -118,7 +124,9 @@ func (s *speeds) compareWithin(parts []partition) {
 	byWriter := make(map[string]moments)
 	for i := range parts {
 		if r := parts[i].report; r.writer != "" {
-			m, weight, x := byWriter[r.writer], 1/(square(r.err)+0.01), math.Log(s.share(r))
+			m := byWriter[r.writer]
+			weight := 1 / (square(r.err) + 0.01)
+			x := math.Log(s.share(r))
 			byWriter[r.writer] = moments{m.count + 1, m.weight + weight, m.sum + weight*x, m.squares + weight*x*x, m.noise + weight*square(r.err)}
 		}
 	}
@@ -127,7 +135,9 @@ func (s *speeds) compareWithin(parts []partition) {
 	for _, id := range slices.Sorted(maps.Keys(byWriter)) {
 		m := byWriter[id]
 		part := 1 - 1/m.count
-		freedom, weight, noise = freedom+m.count-1, weight+m.weight*part, noise+m.noise*part
+		freedom += m.count - 1
+		weight += m.weight * part
+		noise += m.noise * part
 		scatter += m.squares - m.sum*m.sum/m.weight
 		levels = append(levels, m.sum/m.weight+s.writers[id].prior)
 	}
@@ -137,22 +147,27 @@ func (s *speeds) compareWithin(parts []partition) {
 	}
 	level := median(levels)
 	for id, m := range byWriter {
-		w, precision := s.writers[id], 1/((spread+m.noise/m.weight)/m.count+square(0.01))
-		w.sum, w.precision = w.sum+precision*(level-m.sum/m.weight), w.precision+precision
+		w := s.writers[id]
+		precision := 1 / ((spread+m.noise/m.weight)/m.count + square(0.01))
+		w.sum += precision * (level - m.sum/m.weight)
+		w.precision += precision
 	}
 }
 
 // solve finds the speeds that fit the evidence best, by Gauss-Seidel iteration.
 func solve(writers []*writer) {
-	errs, gaps := make([]float64, len(writers)), make([]float64, len(writers))
+	errs := make([]float64, len(writers))
+	gaps := make([]float64, len(writers))
 	for range 20 {
 		for i, w := range writers {
 			sum, precision := w.sum, w.precision
 			for _, l := range w.links {
-				sum, precision = sum+l.precision*(l.other.speed+l.gap), precision+l.precision
+				sum += l.precision * (l.other.speed + l.gap)
+				precision += l.precision
 			}
 			w.speed = sum / precision
-			errs[i], gaps[i] = 1/math.Sqrt(precision), w.speed-w.prior
+			errs[i] = 1 / math.Sqrt(precision)
+			gaps[i] = w.speed - w.prior
 		}
 	}
 	typical := median(gaps)
@@ -171,7 +186,8 @@ func declaredCapacities(members []assign.Member) map[string]float64 {
 	for i := range members {
 		all[i] = members[i].EffectiveCapacity()
 	}
-	typical, declared := median(all), make(map[string]float64, len(members))
+	typical := median(all)
+	declared := make(map[string]float64, len(members))
 	for i := range members {
 		declared[members[i].ID] = min(max(members[i].EffectiveCapacity()/typical, 1e-6), 1e6)
 	}

@@ -146,7 +146,8 @@ func testRegularLoads(t *testing.T, utilizations []float64, run func(scenario, *
 				for _, seed := range seeds() {
 					s := target.load(scenario{concurrency: 1}, seed, busy, 1)
 					r := run(s, t, seed)
-					if s.off = true; target.shape == even {
+					s.off = true
+					if target.shape == even {
 						target.p99 = run(s, t, seed).p99 + 0.01
 					}
 					y.add(seed, r, r.p99 <= target.p99 && r.moves <= target.moves, fmt.Sprintf("%.1f s, %d", target.p99, target.moves))

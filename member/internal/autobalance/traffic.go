@@ -15,7 +15,7 @@ import (
 const (
 	averageTime  = 900  // the time constant of history.average
 	forecastTime = 120  // after which a prediction is checked
-	lessonTime   = 1800 // the time constant of what the checks have shown
+	accuracyTime = 1800 // the time constant of what the checks have shown
 
 	// maxGrowth is the change in a topic's traffic up to which its partitions are assumed to keep their shares.
 	maxGrowth = 1.3
@@ -52,20 +52,28 @@ type traffic struct {
 func (t *traffic) endWindow(parts []partition, now float64) {
 	var total, previous, change, size, variance float64
 	for i := range parts {
-		total, previous = total+parts[i].history.window, previous+parts[i].history.previous
+		total += parts[i].history.window
+		previous += parts[i].history.previous
 	}
 	for i := range parts {
 		h := &parts[i].history
 		if total > 0 && previous > 0 {
-			a, b := h.window/total, h.previous/previous
+			a := h.window / total
+			b := h.previous / previous
 			chance := a/total + b/previous
-			change, size, variance = change+square(a-b)-chance, size+(a*a+b*b)/2, variance+square(chance)
+			change = change + square(a-b) - chance
+			size += (a*a + b*b) / 2
+			variance += square(chance)
 		}
-		h.window, h.previous = 0, h.window
+		h.previous = h.window
+		h.window = 0
 	}
 	if size > 0 {
-		keep, volatility := math.Exp((t.windowAt-now)/averageTime), min(change/size, 1)
-		t.windows, t.sum, t.peak = t.windows*keep+1, t.sum*keep+volatility, max(t.peak*keep, volatility)
+		keep := math.Exp((t.windowAt - now) / averageTime)
+		volatility := min(change/size, 1)
+		t.windows = t.windows*keep + 1
+		t.sum = t.sum*keep + volatility
+		t.peak = max(t.peak*keep, volatility)
 		t.variance = t.variance*keep*keep + variance/square(size)
 	}
 	t.windowAt = now
@@ -82,11 +90,14 @@ func (t *traffic) volatility() float64 {
 	return (t.sum - math.Sqrt(t.variance)) / max(t.windows, 1)
 }
 
-// add takes in a reading. changed is the number of partitions whose rate has just changed.
+// add records a reading. changed is the number of partitions whose rate has just changed.
 func (t *traffic) add(parts []partition, changed int, now, elapsed float64) {
 	t.follow(parts, changed, now, elapsed)
-	keep := math.Exp(-elapsed / lessonTime)
-	t.product, t.predicted, t.actual, t.checks = t.product*keep, t.predicted*keep, t.actual*keep, t.checks*keep
+	keep := math.Exp(-elapsed / accuracyTime)
+	t.product *= keep
+	t.predicted *= keep
+	t.actual *= keep
+	t.checks *= keep
 	for i := range parts {
 		if p := &parts[i]; p.endAt == now && p.span > 0 {
 			p.history.window += p.latest * p.span
@@ -103,7 +114,8 @@ func (t *traffic) follow(parts []partition, changed int, now, elapsed float64) {
 	var latest, estimated float64
 	complete := true
 	for i := range parts {
-		latest, estimated = latest+parts[i].latest, estimated+parts[i].rate.Value()
+		latest += parts[i].latest
+		estimated += parts[i].rate.Value()
 		complete = complete && parts[i].endAt == now && parts[i].span > 0
 	}
 	factor := 1.0
@@ -128,14 +140,24 @@ func (t *traffic) check(p *partition, n int) {
 	}
 	h.age += p.span
 	h.average += (p.latest - h.average) * min(p.span/min(h.age, averageTime), 1)
-	started := h.duration > 0 || h.duration == 0 && h.age > p.span
-	h.arrived, h.duration = h.arrived+p.latest*p.span, h.duration+p.span
+	justStarted := h.duration == 0 && h.age > p.span
+	started := h.duration > 0 || justStarted
+	h.arrived += p.latest * p.span
+	h.duration += p.span
 	if started && h.duration >= forecastTime {
-		predicted, actual := h.rate-h.base, h.arrived/h.duration-h.base
-		t.product, t.predicted, t.actual, t.checks = t.product+predicted*actual, t.predicted+predicted*predicted, t.actual+actual*actual, t.checks+1
+		predicted := h.rate - h.base
+		actual := h.arrived/h.duration - h.base
+		t.product += predicted * actual
+		t.predicted += predicted * predicted
+		t.actual += actual * actual
+		t.checks++
 	}
-	if !started && h.duration >= 0 || h.duration >= forecastTime {
-		h.rate, h.base, h.arrived, h.duration = p.rate.Value(), h.average, 0, 0
+	firstIsDue := !started && h.duration >= 0
+	if firstIsDue || h.duration >= forecastTime {
+		h.rate = p.rate.Value()
+		h.base = h.average
+		h.arrived = 0
+		h.duration = 0
 	}
 }
 
@@ -150,15 +172,19 @@ func (t *traffic) forecast(parts []partition) (rates, variances []float64, persi
 	}
 	for i := range parts {
 		average := parts[i].history.average
-		scatter, prior = scatter+square(average-mean)/float64(len(parts)), prior+0.5*square(average)
+		scatter += square(average-mean) / float64(len(parts))
+		prior += 0.5 * square(average)
 	}
 	// Until there is evidence, changes are expected to last.
 	persistence = min(max(((t.product+prior+1e-9)/(t.predicted+prior+1e-9)-0.3)/0.4, 0), 1)
 	persistence = min(persistence, max((burstyVolatility-t.volatility())/(burstyVolatility-steadyVolatility), 0))
-	rates, variances = make([]float64, len(parts)), make([]float64, len(parts))
+	rates = make([]float64, len(parts))
+	variances = make([]float64, len(parts))
 	for i := range parts {
 		p := &parts[i]
-		if rates[i], variances[i] = p.rate.Value(), square(persistence*p.rate.Error()); persistence < 1 && p.history.age > 0 {
+		rates[i] = p.rate.Value()
+		variances[i] = square(persistence * p.rate.Error())
+		if persistence < 1 && p.history.age > 0 {
 			// Bursts also make the averages differ by chance.
 			chance := (t.actual + scatter) / (t.checks + 1) * forecastTime / min(max(p.history.age, forecastTime), 2*averageTime)
 			trust := max(1-chance/(scatter+1e-9), 0)

@@ -14,11 +14,15 @@ const maxIdle = 0.02
 func (l *loads) assign(g assign.Group, a assign.Assignor) (assign.Plan, error) {
 	b, isBalanced := a.(assign.Balanced)
 	idle := assign.Group{Members: l.declared(g.Members)}
-	topics, coPartitioned, isSpread := slices.Clone(g.Topics), slices.Concat(b.CoPartition...), make(map[string]bool)
+	topics := slices.Clone(g.Topics)
+	coPartitioned := slices.Concat(b.CoPartition...)
+	isSpread := make(map[string]bool)
 	for i, t := range topics {
 		if isBalanced && l.isIdle(t.Name) && !slices.Contains(coPartitioned, t.Name) {
-			t.Weights, topics[i].Weights = nil, make([]float64, t.Partitions)
-			idle.Topics, isSpread[t.Name] = append(idle.Topics, t), true
+			t.Weights = nil
+			topics[i].Weights = make([]float64, t.Partitions)
+			idle.Topics = append(idle.Topics, t)
+			isSpread[t.Name] = true
 		}
 	}
 	if len(idle.Topics) == 0 || len(idle.Topics) == len(topics) || hasCaps(g) {
@@ -29,7 +33,8 @@ func (l *loads) assign(g assign.Group, a assign.Assignor) (assign.Plan, error) {
 		return spread, err
 	}
 	// Balanced does not move a partition that has an owner and no weight.
-	g.Topics, g.Members = topics, slices.Clone(g.Members)
+	g.Topics = topics
+	g.Members = slices.Clone(g.Members)
 	for i := range g.Members {
 		m := &g.Members[i]
 		busy := slices.DeleteFunc(slices.Clone(m.Owned), func(tp assign.TopicPartitions) bool { return isSpread[tp.Topic] })

@@ -17,7 +17,9 @@ const (
 	horizon = 300
 
 	// A change is detected by Page's CUSUM test, in standard deviations. One sample alone cannot pass it.
-	slack, alarm, maxDeviation = 0.75, 5.0, 3.5
+	slack        = 0.75
+	alarm        = 5.0
+	maxDeviation = 3.5
 	// minChange is the relative change that counts as one standard deviation if there is no noise.
 	minChange = 0.03
 
@@ -48,7 +50,8 @@ type run struct {
 // add extends or ends the run, and reports whether it proves a change.
 func (r *run) add(deviation float64, s sample) bool {
 	started := r.score > 0
-	if r.score += min(deviation, maxDeviation) - slack; r.score <= 0 {
+	r.score += min(deviation, maxDeviation) - slack
+	if r.score <= 0 {
 		*r = run{}
 	} else if started {
 		r.rest = sample{r.rest.amount + s.amount, r.rest.exposure + s.exposure}
@@ -71,7 +74,9 @@ func (m *Mean) Add(amount, exposure, seconds float64) (changed bool) {
 			variance += 0.1 // counts are whole numbers
 		}
 		deviation := (amount - expected) / math.Sqrt(variance+minChange*minChange*expected*expected+math.SmallestNonzeroFloat64)
-		switch up, down := m.up.add(deviation, s), m.down.add(-deviation, s); {
+		up := m.up.add(deviation, s)
+		down := m.down.add(-deviation, s)
+		switch {
 		case up:
 			m.restart(m.up.rest)
 			return true
@@ -87,7 +92,10 @@ func (m *Mean) Add(amount, exposure, seconds float64) (changed bool) {
 }
 
 func (m *Mean) restart(from sample) {
-	m.total, m.squares, m.up, m.down = from, from.exposure, run{}, run{}
+	m.total = from
+	m.squares = from.exposure
+	m.up = run{}
+	m.down = run{}
 }
 
 // learnNoise uses the difference between consecutive samples, which a change of level affects only once.

@@ -31,7 +31,9 @@ func TestAMeanDoesNotFollowOneOutlier(t *testing.T) {
 		if i == 50 {
 			amount = 500
 		}
-		if m.Add(amount, 5, 5); m.Value() > 13 || i > 55 && math.Abs(m.Value()-10) > 0.01 {
+		m.Add(amount, 5, 5)
+		recoversLate := i > 55 && math.Abs(m.Value()-10) > 0.01
+		if m.Value() > 13 || recoversLate {
 			t.Fatalf("got %.1f at sample %d, want at most 13, and 10 again soon", m.Value(), i)
 		}
 	}

@@ -23,24 +23,29 @@ type coldStart struct {
 	known            Cold    // from the last cold start
 }
 
-// add takes in the partition's cost per record at an age, and whether that estimate has just dropped.
+// add records the partition's cost per record at an age, and whether that estimate has just dropped.
 func (c *coldStart) add(age, cost, inherited float64, dropped bool) {
 	if age > maxColdSeconds {
 		c.active = false
 		return
 	}
-	mean, higher := c.service/c.records, cost > minColdFactor*inherited
+	mean := c.service / c.records
+	higher := cost > minColdFactor*inherited
 	measured := Cold{Factor: 1}
 	if factor := mean / max(cost, inherited); factor > minColdFactor {
-		if measured = (Cold{age, factor}); dropped {
-			c.known, c.fell, c.restarted = measured, true, true
+		measured = Cold{age, factor}
+		if dropped {
+			c.known = measured
+			c.fell = true
+			c.restarted = true
 		}
 	}
 	if !c.active {
 		return
 	}
 	limit := 1.5 * c.known.Seconds
-	if c.known.Factor == 0 || c.interrupted && c.known.Factor > minColdFactor {
+	mayLastLonger := c.interrupted && c.known.Factor > minColdFactor
+	if c.known.Factor == 0 || mayLastLonger {
 		limit = max(limit, unknownColdSeconds)
 	}
 	c.active = age < minColdSeconds || (higher && age < limit)

@@ -52,7 +52,7 @@ type limit struct {
 	variation  float64 // the sum of squared deviations in concurrency
 	steps      float64 // recent
 	full       float64 // of them, those that took the last configured slot
-	crowded    float64 // those that began beside others
+	crowded    float64 // those that began while others were in flight
 	backlogged float64 // those that began as soon as the partition's last one ended
 
 	chosen, candidate, votes int
@@ -78,7 +78,12 @@ func (l *limit) queueing(i int) int { return 1 + 2*i }
 func (l *limit) sharing(i int) int  { return 2 + 2*i }
 
 // sameKind reports whether two models differ at most in their number of slots.
-func sameKind(a, b int) bool { return a == b || a != unlimited && b != unlimited && a%2 == b%2 }
+func sameKind(a, b int) bool {
+	if a == unlimited || b == unlimited {
+		return a == b
+	}
+	return a%2 == b%2
+}
 
 // A step is a handler call, or a part of one, that succeeded.
 type step struct {
@@ -101,7 +106,8 @@ type usual struct {
 
 func (l *limit) add(u *usual, s step) {
 	if u.service == nil {
-		u.service, u.last = make([]float64, len(l.models)), make([]float64, len(l.models))
+		u.service = make([]float64, len(l.models))
+		u.last = make([]float64, len(l.models))
 	} else {
 		l.compare(u, s)
 	}
@@ -111,7 +117,8 @@ func (l *limit) add(u *usual, s step) {
 	u.steps++
 	weight := max(1/u.steps, min((s.at-u.at)/5, 0.1)) // at least 10 steps and 5 s
 	deviation := math.Log(float64(s.inFlight)) - u.concurrency
-	u.concurrency, u.at = u.concurrency+weight*deviation, s.at
+	u.concurrency += weight * deviation
+	u.at = s.at
 
 	l.steps++
 	if s.inFlight == l.configured {
@@ -124,13 +131,17 @@ func (l *limit) add(u *usual, s step) {
 		l.variation += deviation * deviation
 	}
 	for i := range l.models {
-		m, service, mean := &l.models[i], s.service[i]/s.size, u.service[i]
+		m := &l.models[i]
+		service := s.service[i] / s.size
+		mean := u.service[i]
 		m.total += s.service[i]
 		if u.steps > 2 && mean > 0 {
 			product := deviation * min(service/mean-1, 4)
-			m.product, m.squares = m.product+product, m.squares+product*product
+			m.product += product
+			m.squares += product * product
 		}
-		u.service[i], u.last[i] = mean+weight*(service-mean), service
+		u.service[i] = mean + weight*(service-mean)
+		u.last[i] = service
 	}
 	for i := 0; i < len(l.counts) && l.counts[i] <= s.position; i++ {
 		l.models[l.queueing(i)].overtaken++
@@ -141,15 +152,18 @@ func (l *limit) add(u *usual, s step) {
 // prediction is that a step needs the same service as the partition's last one.
 func (l *limit) compare(u *usual, s step) {
 	miss := func(model int) float64 { return math.Abs(s.service[model] - u.last[model]*s.size) }
-	base, tie := miss(unlimited), 0.02*s.service[unlimited]
+	base := miss(unlimited)
+	tie := 0.02 * s.service[unlimited]
 	for i := range l.counts {
 		model := l.queueing(i)
-		m, own := &l.models[model], miss(model)
+		m := &l.models[model]
+		own := miss(model)
 		if i == 0 && !l.inOrder(model) { // it does not predict which of the steps ends next
 			own *= float64(s.inFlight)
 		}
 		if math.Abs(base-own) > tie {
-			m.contests, m.lead = m.contests+1, m.lead+math.Copysign(1, base-own)
+			m.contests++
+			m.lead += math.Copysign(1, base-own)
 		}
 	}
 }
@@ -159,7 +173,8 @@ func (l *limit) inOrder(model int) bool { return l.models[model].overtaken <= ma
 
 // slope returns by how many percent a model's service rises if 1% more calls are in flight.
 func (l *limit) slope(model int) (slope, standardError float64) {
-	m, variation := &l.models[model], l.variation+1e-9
+	m := &l.models[model]
+	variation := l.variation + 1e-9
 	return m.product / variation, math.Sqrt(m.squares) / variation
 }
 
@@ -170,9 +185,11 @@ func (l *limit) update(seconds float64) {
 	}
 	best, proven := l.best()
 	if best != l.candidate {
-		l.candidate, l.votes = best, 0
+		l.candidate = best
+		l.votes = 0
 	}
-	if l.votes++; l.votes >= confirmAfter && l.candidate != l.chosen {
+	l.votes++
+	if l.votes >= confirmAfter && l.candidate != l.chosen {
 		if from, to := l.models[l.chosen].total, l.models[l.candidate].total; from > 0 && to > 0 {
 			l.scale *= to / from
 			l.chosen = l.candidate
@@ -193,17 +210,26 @@ func (l *limit) update(seconds float64) {
 	default:
 		l.slots, l.kind = l.sustained(), memberbytes.NoLimit
 	}
+	l.decay(seconds)
+}
 
+// decay reduces the weight of old steps.
+func (l *limit) decay(seconds float64) {
 	seconds = min(seconds, 5) // an idle time says nothing
-	recent, evidence := math.Exp(-seconds/recentSeconds), 1.0
+	recent := math.Exp(-seconds / recentSeconds)
+	evidence := 1.0
 	if l.variation > minEvidence {
 		evidence = math.Exp(-seconds / evidenceSeconds)
 	}
-	l.steps, l.full, l.crowded, l.variation = l.steps*recent, l.full*recent, l.crowded*recent, l.variation*evidence
+	l.steps *= recent
+	l.full *= recent
+	l.crowded *= recent
+	l.variation *= evidence
 	l.backlogged *= recent
 	for i, m := range l.models {
 		if m.contests > minContests {
-			m.contests, m.lead = m.contests*recent, m.lead*recent
+			m.contests *= recent
+			m.lead *= recent
 		}
 		l.models[i] = model{m.total * recent, m.overtaken * recent, m.product * evidence, m.squares * evidence * evidence, m.contests, m.lead}
 	}
@@ -248,11 +274,13 @@ func (l *limit) bestQueue(certainty float64) int {
 		model := l.queueing(i)
 		m := l.models[model]
 		// A single slot explains any order, because a step's service begins when the last one ends.
-		if i > 0 && !l.inOrder(model) || m.lead <= max(minLead*m.contests, certainty*math.Sqrt(m.contests)) {
+		outOfOrder := i > 0 && !l.inOrder(model)
+		if outOfOrder || m.lead <= max(minLead*m.contests, certainty*math.Sqrt(m.contests)) {
 			continue
 		}
 		if slope, err := l.slope(model); m.lead > most && math.Abs(slope) < minSlope+2*err {
-			best, most = model, m.lead
+			best = model
+			most = m.lead
 		}
 	}
 	return best

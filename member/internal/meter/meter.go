@@ -54,7 +54,8 @@ type Meter struct {
 // New returns a meter that starts at now.
 func New(cfg Config, now time.Time) *Meter {
 	m := &Meter{cfg: cfg, epoch: now, limit: newLimit(cfg.Concurrency), perCall: make(map[string]*float64)}
-	m.shared, m.service = make([]float64, len(m.limit.counts)), make([]float64, len(m.limit.models))
+	m.shared = make([]float64, len(m.limit.counts))
+	m.service = make([]float64, len(m.limit.models))
 	return m
 }
 
@@ -86,30 +87,37 @@ func (m *Meter) advance(now float64) {
 	if len(m.flight) > 0 || m.timed < maxTimed { // otherwise calls may run without being timed
 		m.busy += (min(float64(len(m.flight))/float64(m.limit.slots), 1) - m.busy) * min((now-m.now)/recentSeconds, 1)
 	}
-	if m.now = now; now >= m.second+1 {
+	m.now = now
+	if now >= m.second+1 {
 		m.limit.update(now - m.second)
 		m.resumed = m.resumed || m.timed >= maxTimed
-		m.second, m.timed = now, 0
+		m.second = now
+		m.timed = 0
 	}
 }
 
 // enter begins a step.
 func (m *Meter) enter(c *Call, handled int) {
 	running := int(m.running.Load())
-	if m.timed++; m.timed >= maxTimed+2*running {
+	m.timed++
+	if m.timed >= maxTimed+2*running {
 		m.resume.Store(int64((m.second + 1) * float64(time.Second)))
 	}
 	if n := len(m.shared); c.shared == nil {
 		numbers := make([]float64, 2*n)
-		c.admitted, c.shared = numbers[:n], numbers[n:]
+		c.admitted = numbers[:n]
+		c.shared = numbers[n:]
 	}
 	m.flight = append(m.flight, c)
-	c.handled, c.began, c.inFlight = handled, m.now, len(m.flight)
+	c.handled = handled
+	c.began = m.now
+	c.inFlight = len(m.flight)
 	c.partial = m.resumed && 10*c.inFlight < 9*running
 	m.resumed = c.partial
 	copy(c.shared, m.shared)
 	for i, slots := range m.limit.counts {
-		if c.admitted[i] = -1; c.inFlight <= slots {
+		c.admitted[i] = -1
+		if c.inFlight <= slots {
 			c.admitted[i] = m.now
 		}
 	}
@@ -122,7 +130,8 @@ func (m *Meter) leave(c *Call, r Result) {
 	l := &m.limit
 	m.service[unlimited] = m.now - c.began
 	for i, slots := range l.counts {
-		m.service[l.sharing(i)], m.service[l.queueing(i)] = m.shared[i]-c.shared[i], 0
+		m.service[l.sharing(i)] = m.shared[i] - c.shared[i]
+		m.service[l.queueing(i)] = 0
 		if position < slots {
 			m.service[l.queueing(i)] = m.now - c.admitted[i]
 			if len(m.flight) >= slots {
@@ -131,14 +140,17 @@ func (m *Meter) leave(c *Call, r Result) {
 		}
 	}
 	if len(l.counts) > 0 { // with one slot, the order of the queue does not matter
-		m.service[l.queueing(0)], m.ended = m.now-max(c.began, m.ended), m.now
+		m.service[l.queueing(0)] = m.now - max(c.began, m.ended)
+		m.ended = m.now
 	}
 
-	p, records := c.partition, r.Handled-c.handled
+	p := c.partition
+	records := r.Handled - c.handled
 	if r.Interrupted {
 		return
 	}
-	if p.countOutcome(r.Failed, m.service[l.chosen]); r.Failed || records <= 0 {
+	p.countOutcome(r.Failed, m.service[l.chosen])
+	if r.Failed || records <= 0 {
 		return
 	}
 	took := m.service[unlimited]

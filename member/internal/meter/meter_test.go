@@ -76,12 +76,14 @@ func (h handler) run(meanCost float64, seconds int) (notes [][]memberbytes.Load,
 				i := free + random.IntN(len(calls)-free)
 				calls[free], calls[i] = calls[i], calls[free]
 			}
-			if queued[c.partition]--; queued[c.partition] > 0 {
+			queued[c.partition]--
+			if queued[c.partition] > 0 {
 				begin(c.partition)
 			}
 		case now == arrival:
 			n := random.IntN(len(parts))
-			if queued[n]++; queued[n] == 1 {
+			queued[n]++
+			if queued[n] == 1 {
 				begin(n)
 			}
 			arrival += random.ExpFloat64() / rate
@@ -135,7 +137,9 @@ func TestAFastHandlerIsMeasuredBySampling(t *testing.T) {
 	for _, h := range []handler{{inOrder, 10, 0.8, 0.3}, {inOrder, 10, 1.3, 0.3}, {busy: 4, noise: 0.3}} {
 		notes, costs := h.run(0.002, 15) // at least 4,000 calls per second
 		loads := notes[len(notes)-1]
-		if known := loads[0].Limit == memberbytes.KnownLimit; known != (h.slots > 0) || known && int(loads[0].Slots) != h.slots {
+		known := loads[0].Limit == memberbytes.KnownLimit
+		wrongSlots := known && int(loads[0].Slots) != h.slots
+		if known != (h.slots > 0) || wrongSlots {
 			t.Errorf("%+v: got %+v, want the handler's limit", h, loads[0])
 		}
 		if got := costError(loads, costs, h.slots); got > 0.1 {

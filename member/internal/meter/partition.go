@@ -64,7 +64,8 @@ func (p *Partition) Inherit(metadata string) {
 	p.meter.mu.Lock()
 	defer p.meter.mu.Unlock()
 	if load.Cost > 0 && p.inherited == nil {
-		p.inherited, p.cost = &load, estimate.Mean{Kind: estimate.Duration}
+		p.inherited = &load
+		p.cost = estimate.Mean{Kind: estimate.Duration}
 		p.start = coldStart{active: true, interrupted: load.Inherited, known: ReadContext(metadata).Cold}
 	}
 }
@@ -88,7 +89,8 @@ func (p *Partition) Arrived(now time.Time, a Arrivals) {
 			p.density.Add(float64(a.Kept-p.arrived.Kept), float64(polled), seconds)
 		}
 	}
-	p.arrived, p.at = a, now
+	p.arrived = a
+	p.at = now
 }
 
 // Notes returns the state and the measurements, if there are any, as notes to append to offset metadata.
@@ -148,7 +150,8 @@ func (p *Partition) Demand() (rate, demand float64) {
 	p.meter.mu.Lock()
 	defer p.meter.mu.Unlock()
 	load, context := p.measure()
-	rate, cost := p.rate.Value(), p.cost.Value()
+	rate = p.rate.Value()
+	cost := p.cost.Value()
 	if !p.cost.Known() && p.usual.service != nil {
 		cost = p.usual.service[p.model]
 	}
@@ -171,10 +174,12 @@ func (p *Partition) recordsPerOffset() float64 {
 
 // countOutcome counts a step. Occasional failures, such as timeouts, are part of the cost. An outage is not.
 func (p *Partition) countOutcome(failed bool, service float64) {
-	if p.failures *= 0.9; !failed {
+	p.failures *= 0.9
+	if !failed {
 		return
 	}
-	if p.failures += 0.1; p.failures < 0.4 {
+	p.failures += 0.1
+	if p.failures < 0.4 {
 		p.rescale()
 		p.service += service
 	}
@@ -187,12 +192,16 @@ func (p *Partition) rescale() {
 		return
 	}
 	factor := l.scale / p.scale
-	p.service, p.start.service, p.fit = p.service*factor, p.start.service*factor, p.fit.scaled(factor)
-	if p.cost.Scale(factor); p.cost.Known() && !sameKind(p.model, l.chosen) {
+	p.service *= factor
+	p.start.service *= factor
+	p.fit = p.fit.scaled(factor)
+	p.cost.Scale(factor)
+	if p.cost.Known() && !sameKind(p.model, l.chosen) {
 		// Another kind of model divides the service among the partitions in another way.
 		p.cost.Seed(p.usual.service[l.chosen], min(p.usual.steps, 10))
 	}
-	p.model, p.scale = l.chosen, l.scale
+	p.model = l.chosen
+	p.scale = l.scale
 }
 
 // size returns the cost of a step, in records of a full batch.
@@ -223,17 +232,24 @@ func (p *Partition) addStep(service float64, records int, single bool) {
 		p.started, p.sampled = now, now
 	}
 	if p.inherited != nil && !p.start.restarted && now >= p.started+minColdSeconds { // a small drop goes undetected
-		p.start.restarted, p.cost, p.service, p.records = true, estimate.Mean{Kind: estimate.Duration}, 0, 0
+		p.start.restarted = true
+		p.cost = estimate.Mean{Kind: estimate.Duration}
+		p.service = 0
+		p.records = 0
 	}
 	p.service += service * float64(records) / p.size(records, single)
-	if p.records += float64(records); now >= p.sampled+sampleSeconds || !p.cost.Known() {
+	p.records += float64(records)
+	if now >= p.sampled+sampleSeconds || !p.cost.Known() {
 		before := p.cost.Value()
 		changed := p.cost.Add(p.service, p.records, now-p.sampled)
 		if p.inherited != nil {
-			p.start.service, p.start.records = p.start.service+p.service, p.start.records+p.records
+			p.start.service += p.service
+			p.start.records += p.records
 			p.start.add(now-p.started, p.cost.Value(), p.inherited.Cost/p.recordsPerOffset(), changed && p.cost.Value() < before)
 		}
-		p.service, p.records, p.sampled = 0, 0, now
+		p.service = 0
+		p.records = 0
+		p.sampled = now
 	}
 }
 
@@ -249,15 +265,20 @@ type fit struct {
 
 func (f *fit) add(records, service float64) {
 	f.calls = min(f.calls+1, fitCalls)
-	weight, x, y := 1/f.calls, records-f.records, service-f.service
-	f.records, f.service = f.records+weight*x, f.service+weight*y
+	weight := 1 / f.calls
+	x := records - f.records
+	y := service - f.service
+	f.records += weight * x
+	f.service += weight * y
 	f.recordVariance = (1 - weight) * (f.recordVariance + weight*x*x)
 	f.serviceVariance = (1 - weight) * (f.serviceVariance + weight*y*y)
 	f.covariance = (1 - weight) * (f.covariance + weight*x*y)
 }
 
 func (f fit) scaled(factor float64) fit {
-	f.service, f.covariance, f.serviceVariance = f.service*factor, f.covariance*factor, f.serviceVariance*factor*factor
+	f.service *= factor
+	f.covariance *= factor
+	f.serviceVariance = f.serviceVariance * factor * factor
 	return f
 }
 
@@ -269,7 +290,8 @@ func (f *fit) perCall() (seconds float64, known bool) {
 	slope := f.covariance / f.recordVariance
 	residual := max(f.serviceVariance-slope*f.covariance, 0)
 	err := math.Sqrt(residual / (f.calls - 2) * (1 + f.records*f.records/f.recordVariance))
-	if seconds = f.service - slope*f.records; seconds < 2*err {
+	seconds = f.service - slope*f.records
+	if seconds < 2*err {
 		seconds = 0
 	}
 	return seconds, err < 0.15*f.service
