@@ -245,7 +245,11 @@ func (s *Scaler) grow(w workload, n need, size int) int {
 		most = w.members
 	case w.proven:
 		demand := min(w.steady, w.latest, t.lastRate*w.cost) // a burst shows in only one reading
-		if w.cost <= sameCost*t.usualCost {                  // a saturated database builds a backlog too
+
+		// The fraction of the load that is due neither to a burst nor to a higher cost.
+		confirmed := demand / cmp.Or(w.steady, 1) * t.usualCost / w.cost
+		most = max(most, w.membersToFit(highUtilization/confirmed))
+		if w.cost <= sameCost*t.usualCost { // a saturated database builds a backlog too
 			demand += w.backlog
 		}
 		most = max(most, membersFor(demand*t.usualCost/w.cost))

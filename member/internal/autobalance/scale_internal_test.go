@@ -48,6 +48,10 @@ func TestScaler(t *testing.T) {
 			{seconds: 60, members: 4, cost: 0.2}, {seconds: 60, members: 5, cost: 0.2}, {seconds: 130, members: 4, cost: 0.2, needed: 1}},
 		"whole partitions prevent a shrink": {{seconds: 600, members: 12, rate: 12, cost: 0.55, large: 12, needed: 12}},
 		"whole partitions add members":      {{seconds: 130, members: 9, rate: 12, cost: 0.55, large: 12, needed: 12}},
+		"whole partitions fit after a higher rate": {
+			{seconds: 180, members: 4, rate: 5, cost: 0.55, large: 12, needed: 4}, {seconds: 10, members: 4, rate: 12, cost: 0.55, large: 12, needed: 12}},
+		"whole partitions do not enlarge a step while costs are high": {
+			{seconds: 180, members: 4, rate: 5, cost: 0.55, large: 12, needed: 4}, {seconds: 30, members: 4, rate: 5, cost: 1.32, large: 12, needed: 6}},
 		"a failed shrink is undone until the rate falls": after(shrunk, throttled,
 			phase{seconds: 3600, members: 6, rate: 20, cost: 0.1, newLeader: true, needed: 6},
 			phase{seconds: 130, members: 6, rate: 14, cost: 0.1, needed: 2}),
