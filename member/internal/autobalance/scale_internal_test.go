@@ -52,6 +52,22 @@ func TestScaler(t *testing.T) {
 			{seconds: 180, members: 4, rate: 5, cost: 0.55, large: 12, needed: 4}, {seconds: 10, members: 4, rate: 12, cost: 0.55, large: 12, needed: 12}},
 		"whole partitions do not enlarge a step while costs are high": {
 			{seconds: 180, members: 4, rate: 5, cost: 0.55, large: 12, needed: 4}, {seconds: 30, members: 4, rate: 5, cost: 1.32, large: 12, needed: 6}},
+		"a large backlog is followed in one step": {calm, {seconds: 10, members: 6, rate: 21, cost: 0.2, backlog: 9, needed: 18}},
+		"a Concurrency that is not reached adds no members": {calm,
+			{seconds: 180, members: 6, rate: 62, cost: 0.2, unlimited: true, bounded: true, needed: 6}},
+		"a small group grows by two": {
+			{seconds: 180, members: 2, rate: 7, cost: 0.2, needed: 2}, {seconds: 30, members: 2, rate: 7, cost: 0.6, needed: 4}},
+		"the first estimate adds members during a deploy": {
+			{seconds: 100, members: 5, rate: 62, cost: 0.2}, {seconds: 30, members: 6, rate: 62, cost: 0.2, needed: 9}},
+		"the first estimate does not adopt a surge that cannot help": {
+			{seconds: 100, members: 36, rate: 500, cost: 0.2}, {seconds: 30, members: 37, rate: 500, cost: 0.2}},
+		"a shrink stays while no records wait": after(shrunk, phase{seconds: 30, members: 3, rate: 21, cost: 0.13, needed: 3}),
+		"a ceiling keeps the members that helped": after(saturated[:2],
+			phase{seconds: 400, members: 9, rate: 21, cost: 0.51, needed: 7, limit: LimitedDownstream}),
+		"a surge sets no ceiling": {calm, {seconds: 400, members: 7, rate: 21, cost: 0.3, needed: 9}},
+		"endless moves do not hide a higher cost": {calm,
+			{seconds: 300, members: 7, rate: 21, cost: 0.3, needed: 6}, {seconds: 300, members: 6, rate: 21, cost: 0.3, needed: 6},
+			{seconds: 330, members: 7, rate: 21, cost: 0.3, needed: 9}},
 		"a failed shrink is undone until the rate falls": after(shrunk, throttled,
 			phase{seconds: 3600, members: 6, rate: 20, cost: 0.1, newLeader: true, needed: 6},
 			phase{seconds: 130, members: 6, rate: 14, cost: 0.1, needed: 2}),

@@ -76,7 +76,7 @@ func (p *Policy) workload(g assign.Group, concurrency int) (w workload) {
 	atOnce := max(concurrency, 1) // the partitions that a member serves at full speed
 	w.bounded = concurrency > 0
 	for i, parts := range known {
-		factor, err := p.traffic[g.Topics[i].Name].correction(parts)
+		err := p.traffic[g.Topics[i].Name].relativeError()
 		for n := range parts {
 			part := &parts[n]
 			r := parts[n].report
@@ -84,7 +84,7 @@ func (p *Policy) workload(g assign.Group, concurrency int) (w workload) {
 				w.incomplete = true
 				continue
 			}
-			rate := factor * part.rate.Value()
+			rate := part.rate.Value()
 			cost := costs[i][n] / average
 			most := 1.0
 			if r.cost > 0 && !r.keyed && r.limit != memberbytes.SuspectedLimit {
@@ -116,7 +116,7 @@ func (p *Policy) workload(g assign.Group, concurrency int) (w workload) {
 				w.large = append(w.large, steady)
 			}
 			if behind > 0 && (!r.keyed || r.limit == memberbytes.KnownLimit) {
-				w.oversized = w.oversized || (part.rate.Value()-2*part.rate.Error())*cost > most
+				w.oversized = w.oversized || rate*cost > most
 			}
 		}
 	}
@@ -126,20 +126,4 @@ func (p *Policy) workload(g assign.Group, concurrency int) (w workload) {
 	w.err /= cmp.Or(w.steady, 1)
 	w.cost = cmp.Or(demand/cmp.Or(rates, 1), neutral/average)
 	return w
-}
-
-// correction returns the factor that makes the rates of parts add up to the topic's, which shows a change
-// sooner, and the relative standard error of that rate.
-func (t *traffic) correction(parts []partition) (factor, err float64) {
-	var sum float64
-	for i := range parts {
-		if parts[i].endAt != parts[0].endAt { // the total is not updated while a partition is unavailable
-			return 1, 0
-		}
-		sum += parts[i].rate.Value()
-	}
-	if sum == 0 || t.total.Value() == 0 {
-		return 1, 0
-	}
-	return t.total.Value() / sum, t.total.Error() / t.total.Value()
 }

@@ -82,6 +82,14 @@ func (t *traffic) endWindow(parts []partition, now float64) {
 // watched reports whether bursts would have shown by now: after two comparisons, or 30 to 45 s of traffic.
 func (t *traffic) watched() bool { return t != nil && t.windows > 1 }
 
+// relativeError returns the standard error of the topic's rate, as a fraction of it.
+func (t *traffic) relativeError() float64 {
+	if t == nil || t.total.Value() == 0 {
+		return 0
+	}
+	return t.total.Error() / t.total.Value()
+}
+
 // volatility returns a low estimate of the mean. It leaves out the highest, because traffic may shift once.
 func (t *traffic) volatility() float64 {
 	if t.windows > 4 {

@@ -33,8 +33,8 @@ func TestAMeanDoesNotFollowOneOutlier(t *testing.T) {
 		}
 		m.Add(amount, 5, 5)
 		recoversLate := i > 55 && math.Abs(m.Value()-10) > 0.01
-		if m.Value() > 13 || recoversLate {
-			t.Fatalf("got %.1f at sample %d, want at most 13, and 10 again soon", m.Value(), i)
+		if m.Value() < 9 || m.Value() > 13 || recoversLate {
+			t.Fatalf("got %.1f at sample %d, want 9 to 13, and 10 again soon", m.Value(), i)
 		}
 	}
 }
