@@ -61,9 +61,6 @@ type deployed struct {
 	outage *deadBroker
 	stop   func() // graceful shutdown
 	dead   atomic.Bool
-
-	mu    sync.Mutex
-	conns map[net.Conn]string // values are broker addresses
 }
 
 // A deadBroker refuses connections.
@@ -73,30 +70,21 @@ func (p *deployed) dial(ctx context.Context, network, address string) (net.Conn,
 	if p.dead.Load() || p.outage.address.Load() == address {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: syscall.ECONNREFUSED}
 	}
-	conn, err := p.host.dial(ctx, network, address)
-	if err == nil {
-		p.mu.Lock()
-		p.conns[conn] = address
-		p.mu.Unlock()
-	}
-	return conn, err
+	return p.host.dial(ctx, network, address)
 }
 
-// hangUp closes the connections to an address, or all if it is empty.
+// hangUp closes the connections to an address.
 func (p *deployed) hangUp(address string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for conn, to := range p.conns {
-		if address == "" || address == to {
-			conn.Close()
-			delete(p.conns, conn)
+	for _, conn := range p.host.Conns() {
+		if conn.Address == address {
+			conn.Break()
 		}
 	}
 }
 
 func (p *deployed) kill() {
 	p.dead.Store(true)
-	p.hangUp("")
+	p.host.Break()
 }
 
 // A deploySetup starts one member of a deployment, and returns a function that stops it.
@@ -157,7 +145,7 @@ func (s deploySetup) measure(t *testing.T, members int, partitions int32) (cost 
 		u := &unhandled{last: make(map[int32]time.Time), next: make(map[int32]int64)}
 		var broker deadBroker
 		start := func(seat int) *deployed {
-			p := &deployed{host: c.Host(fmt.Sprint("pod-", seat)), outage: &broker, conns: make(map[net.Conn]string)}
+			p := &deployed{host: c.Host(fmt.Sprint("pod-", seat)), outage: &broker}
 			p.stop = s.start(t, seat, append(p.host.Opts(), kgo.Dialer(p.dial)), func(record *kgo.Record) {
 				if !p.dead.Load() {
 					u.handle(record)
