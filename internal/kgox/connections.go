@@ -55,7 +55,8 @@ func (c *Connections) use(address string) *brokerAddress {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	a := c.addresses[address]
-	if a == nil || a.ctx.Err() != nil && !time.Now().Before(a.refusedUntil) {
+	refusalEnded := a != nil && a.ctx.Err() != nil && !time.Now().Before(a.refusedUntil)
+	if a == nil || refusalEnded {
 		a = new(brokerAddress)
 		a.ctx, a.cancel = context.WithCancel(context.Background())
 		if c.addresses == nil {
@@ -97,7 +98,8 @@ func (c *Connections) paced(dial DialFunc, enabled func() bool) DialFunc {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		c.mu.Lock()
 		a := c.addresses[address] // Dialer has added it
-		failure, recent := a.failure, time.Now().Before(a.redialAt)
+		failure := a.failure
+		recent := time.Now().Before(a.redialAt)
 		c.mu.Unlock()
 		if recent && enabled() {
 			time.Sleep(repeatDelay)
@@ -109,7 +111,8 @@ func (c *Connections) paced(dial DialFunc, enabled func() bool) DialFunc {
 		if err == nil {
 			a.redial, a.redialAt = 0, time.Time{}
 		} else if ctx.Err() == nil {
-			a.failure, a.redial = err, min(max(2*a.redial, minRedial), maxRedial)
+			a.failure = err
+			a.redial = min(max(2*a.redial, minRedial), maxRedial)
 			a.redialAt = time.Now().Add(a.redial)
 		}
 		return conn, err
@@ -127,13 +130,13 @@ func (c *Connections) Dialer(dial DialFunc) DialFunc {
 			defer context.AfterFunc(used, cancel)()
 			conn, err := dial(ctx, network, address)
 			if err == nil {
-				tracked := &brokerConn{Conn: conn, of: c, to: to, dialed: time.Now(), untrack: context.AfterFunc(used, func() { conn.Close() })}
+				tracked := &brokerConn{Conn: conn, owner: c, to: to, dialed: time.Now(), untrack: context.AfterFunc(used, func() { conn.Close() })}
 				to.open.Store(tracked, nil)
 				return tracked, nil
 			}
 			if used.Err() == nil {
 				if c.isRetriedEOF(err) { // in the TLS handshake
-					err = asTemporary(&net.OpError{Op: "dial", Net: network, Err: explainUnanswered(errPeerClosed)})
+					err = asTemporary(&net.OpError{Op: "dial", Net: network, Err: explainEarlyClose(errPeerClosed)})
 				}
 				return nil, err
 			}
@@ -182,15 +185,15 @@ func Dropped(conn net.Conn, before time.Time) {
 // A brokerConn is a connection that can be abandoned, and on which a Member observes its group requests.
 type brokerConn struct {
 	net.Conn
-	of      *Connections
+	owner   *Connections
 	to      *brokerAddress
 	untrack func() bool
 	tap     atomic.Pointer[groupTap] // nil during the handshake, and in other clients than a Member's
 
-	dialed   time.Time
-	lastRead atomic.Int64 // nanoseconds after dialed
-	idle     atomic.Bool  // data has arrived since the last write
-	answered atomic.Bool  // any data has arrived
+	dialed    time.Time
+	lastRead  atomic.Int64 // nanoseconds after dialed
+	idle      atomic.Bool  // data has arrived since the last write
+	responded atomic.Bool  // any data has arrived
 }
 
 func (c *brokerConn) Read(p []byte) (int, error) {
@@ -198,10 +201,11 @@ func (c *brokerConn) Read(p []byte) (int, error) {
 	if n > 0 {
 		c.lastRead.Store(int64(time.Since(c.dialed)))
 		c.idle.Store(true)
-		c.answered.Store(true)
+		c.responded.Store(true)
 	}
 	if tap := c.tap.Load(); tap != nil {
-		if tap.read(p[:n]); err != nil {
+		tap.read(p[:n])
+		if err != nil {
 			tap.fail(err)
 		}
 	}
@@ -233,11 +237,11 @@ func (c *brokerConn) explain(err error) error {
 		return nil
 	case c.to.ctx.Err() != nil:
 		return errAbandoned
-	case c.of.isRetriedEOF(err):
+	case c.owner.isRetriedEOF(err):
 		err = errPeerClosed
 	}
-	if !c.answered.Load() {
-		return explainUnanswered(err)
+	if !c.responded.Load() {
+		return explainEarlyClose(err)
 	}
 	return err
 }

@@ -21,7 +21,8 @@ import (
 func commitFirstRecord(t *testing.T, client *kgo.Client, see func(*kmsg.OffsetCommitRequest)) (err error) {
 	client.CommitOffsetsSync(t.Context(), map[string]map[int32]kgo.EpochOffset{"t": {0: {Epoch: -1, Offset: 1}}},
 		func(_ *kgo.Client, req *kmsg.OffsetCommitRequest, _ *kmsg.OffsetCommitResponse, failed error) {
-			if err = failed; see != nil {
+			err = failed
+			if see != nil {
 				see(req)
 			}
 		})
@@ -87,7 +88,8 @@ func TestKgoPassesTheStartOffsetForAPartitionWithoutACommit(t *testing.T) {
 					return offsets, nil
 				}))
 			got, start := <-fetched, client.OptValue(kgo.ConsumeStartOffset).(kgo.Offset)
-			if (got == start) == committed || committed && got.EpochOffset().Offset != 1 {
+			wrongCommit := committed && got.EpochOffset().Offset != 1
+			if (got == start) == committed || wrongCommit {
 				t.Errorf("committed: %t; got %#v for the start offset %#v, want them equal only without a commit", committed, got, start)
 			}
 			if err := commitFirstRecord(t, client, nil); err != nil {
@@ -135,7 +137,8 @@ func TestKgoSetOffsetsWithoutAnEpochStartsANewFetchSession(t *testing.T) {
 		time.Sleep(time.Minute)
 		before := sent.Load()
 		client.SetOffsets(map[string]map[int32]kgo.EpochOffset{"t": {0: {Epoch: -1, Offset: 1}}})
-		if time.Sleep(time.Second); before || !sent.Load() {
+		time.Sleep(time.Second)
+		if before || !sent.Load() {
 			t.Errorf("the new limit was sent before SetOffsets: %t, and after it: %t; want only after it", before, sent.Load())
 		}
 	})

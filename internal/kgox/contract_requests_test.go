@@ -45,7 +45,8 @@ func TestKgoReturnsCachedMetadataWithoutARequestDespiteACanceledContext(t *testi
 			t.Errorf("got %+v, want both brokers and the topic's ID", got)
 		}
 		got := kgox.CachedMetadata(client, "other")
-		if time.Sleep(time.Second); got != nil || link.Counts().Requests[kmsg.Metadata] != before {
+		time.Sleep(time.Second)
+		if got != nil || link.Counts().Requests[kmsg.Metadata] != before {
 			t.Errorf("got %+v and %v for a topic that is not cached, want nil and no request", got, link.Counts())
 		}
 	})

@@ -18,5 +18,5 @@
 //   - [Observe], which decodes a client's group requests and their responses on
 //     the wire, because kgo's hooks do not expose them.
 //
-// It keeps no group state, and imports nothing else from this module.
+// It keeps no group state, and imports only topicpart from this module.
 package kgox

@@ -1,26 +1,19 @@
 package kgox
 
 import (
-	"cmp"
 	"encoding/json"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 // A TopicPartition identifies a partition.
-type TopicPartition struct {
-	Topic     string
-	Partition int32
-}
+type TopicPartition = topicpart.ID
 
 // TP returns the TopicPartition with the given fields.
-func TP(topic string, partition int32) TopicPartition { return TopicPartition{topic, partition} }
-
-// Compare orders by topic, then by partition.
-func (tp TopicPartition) Compare(other TopicPartition) int {
-	return cmp.Or(cmp.Compare(tp.Topic, other.Topic), cmp.Compare(tp.Partition, other.Partition))
-}
+func TP(topic string, partition int32) TopicPartition { return topicpart.Of(topic, partition) }
 
 // Offsets that stand for the ends of a log, in a kgo.Offset and in ListOffsets.
 const (

@@ -172,7 +172,10 @@ func TestSourcesReadOptionsWithTheTypesThatKgoReturns(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	table, files, reads, lookups := options(), token.NewFileSet(), 0, 0
+	table := options()
+	files := token.NewFileSet()
+	reads := 0
+	lookups := 0
 	err = filepath.WalkDir("../..", func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.IsDir() && strings.HasPrefix(entry.Name(), ".") && entry.Name() != ".." {
 			return filepath.SkipDir
@@ -188,12 +191,14 @@ func TestSourcesReadOptionsWithTheTypesThatKgoReturns(t *testing.T) {
 		usesNames := false
 		ast.Inspect(file, func(n ast.Node) bool {
 			if name, readAs := optionRead(n); name != "" {
-				if reads++; table[name].readAs != readAs {
+				reads++
+				if table[name].readAs != readAs {
 					t.Errorf("%s reads kgo.%s as %s, want %q; if the option is new, add it to options", files.Position(n.Pos()), name, readAs, table[name].readAs)
 				}
 			}
 			if name, ok := optionLookup(n, file.Name.Name); ok {
-				if lookups++; table[name].opt == nil {
+				lookups++
+				if table[name].opt == nil {
 					t.Errorf("%s looks for kgo.%s, want an option from the table; if it is new, add it to options", files.Position(n.Pos()), name)
 				}
 			}

@@ -44,8 +44,8 @@ func IsRefusal(err error) bool {
 	return is
 }
 
-// explainUnanswered names connection limits if err ended a connection on which the broker had sent nothing.
-func explainUnanswered(err error) error {
+// explainEarlyClose names connection limits if err ended a connection on which the broker had sent nothing.
+func explainEarlyClose(err error) error {
 	if errors.Is(err, errPeerClosed) || errors.Is(err, syscall.ECONNRESET) {
 		return &refusalError{limitAdvice, err}
 	}

@@ -118,7 +118,10 @@ type unsendable struct {
 }
 
 // SetVersion implements kmsg.Request. kgo calls it once it has a connection.
-func (r *unsendable) SetVersion(int16) { r.connected.Store(true); r.cancel() }
+func (r *unsendable) SetVersion(int16) {
+	r.connected.Store(true)
+	r.cancel()
+}
 
 // WouldRetry reports whether the client's settings allow another attempt of a request after a number of
 // tries, if that attempt begins the given time after the first.

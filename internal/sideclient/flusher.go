@@ -20,7 +20,7 @@ import (
 // its own records are acknowledged.
 type flusher struct {
 	client *kgo.Client
-	turn   chan struct{} // semaphore held from buffering until all buffered writes have ended
+	busy   chan struct{} // semaphore held from buffering until all buffered writes have ended
 
 	mu       sync.Mutex
 	waiting  []*flushedWrite
@@ -28,9 +28,9 @@ type flusher struct {
 	known    map[string]bool // topics with an acknowledged record
 }
 
-// flushPatience is how long a write waits for the flush of other writes, which may be stuck on a
+// maxFlushWait is how long a write waits for the flush of other writes, which may be stuck on a
 // partition that it does not need.
-const flushPatience = 2 * time.Second
+const maxFlushWait = 2 * time.Second
 
 type flushedWrite struct {
 	ctx      context.Context
@@ -41,11 +41,11 @@ type flushedWrite struct {
 }
 
 func newFlusher(client *kgo.Client) *flusher {
-	return &flusher{client: client, turn: make(chan struct{}, 1), known: make(map[string]bool)}
+	return &flusher{client: client, busy: make(chan struct{}, 1), known: make(map[string]bool)}
 }
 
 // produce writes one or more leading records, and returns the error of each. It writes none if other
-// writes block it for flushPatience.
+// writes block it for maxFlushWait.
 func (f *flusher) produce(ctx context.Context, records []*kgo.Record) []error {
 	pending, end := context.WithCancel(context.Background()) // each record has ctx
 	defer end()
@@ -59,13 +59,13 @@ func (f *flusher) produce(ctx context.Context, records []*kgo.Record) []error {
 	f.mu.Unlock()
 
 	select {
-	case f.turn <- struct{}{}:
+	case f.busy <- struct{}{}:
 		f.bufferWaiting()
 	case <-ctx.Done():
 		if f.withdraw(w) {
 			return []error{ctx.Err()}
 		}
-	case <-time.After(flushPatience):
+	case <-time.After(maxFlushWait):
 		if f.withdraw(w) {
 			return nil
 		}
@@ -80,8 +80,9 @@ func (f *flusher) produce(ctx context.Context, records []*kgo.Record) []error {
 	if last := len(records) - 1; w.errs[last] == nil {
 		f.known[records[last].Topic] = true
 	}
-	if f.flushing--; f.flushing == 0 {
-		<-f.turn
+	f.flushing--
+	if f.flushing == 0 {
+		<-f.busy
 	}
 	return w.errs
 }
@@ -101,14 +102,16 @@ func (f *flusher) withdraw(w *flushedWrite) bool {
 func (f *flusher) bufferWaiting() {
 	f.mu.Lock()
 	writes := f.waiting
-	f.waiting, f.flushing = nil, len(writes)
+	f.waiting = nil
+	f.flushing = len(writes)
 	f.mu.Unlock()
 
 	for _, w := range writes {
 		var results atomic.Int64
 		for i, r := range w.records {
 			f.client.Produce(w.ctx, r, func(_ *kgo.Record, err error) {
-				if w.errs[i] = err; results.Add(1) == int64(len(w.errs)) {
+				w.errs[i] = err
+				if results.Add(1) == int64(len(w.errs)) {
 					w.end()
 				}
 			})

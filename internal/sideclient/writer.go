@@ -126,7 +126,8 @@ func (w *Writer) writeAlone(ctx context.Context, r *kgo.Record) (err error) {
 	}
 	for s := usual; s <= bestZstd; s++ {
 		w.compressor.strength.Store(int32(s))
-		if err = w.produce(ctx, single, []*kgo.Record{r})[0]; !IsTooLarge(err) {
+		err = w.produce(ctx, single, []*kgo.Record{r})[0]
+		if !IsTooLarge(err) {
 			break
 		}
 	}
@@ -146,7 +147,8 @@ func (w *Writer) produce(ctx context.Context, m mode, records []*kgo.Record) []e
 	}
 	var errs []error
 	if m == flushed {
-		if errs = p.flusher.produce(ctx, copies); len(errs) == 0 {
+		errs = p.flusher.produce(ctx, copies)
+		if len(errs) == 0 {
 			w.retire(p)
 		}
 	} else {
@@ -197,7 +199,8 @@ func (w *Writer) newClient(m mode) (*kgo.Client, error) {
 	}
 	redirects, _ := client.OptValue(kgo.DefaultProduceTopicAlways).(bool)
 	holds, _ := client.OptValue(kgo.ManualFlushing).(bool)
-	if redirects || holds && m != flushed {
+	neverFlushes := holds && m != flushed
+	if redirects || neverFlushes {
 		client.Close()
 		return nil, errors.New("cannot turn off kgo.DefaultProduceTopicAlways or kgo.ManualFlushing for this write, because a custom kgo.Opt type hides the option: pass the option to the client exactly as kgo returns it")
 	}
@@ -232,7 +235,8 @@ func (w *Writer) isCurrentLocked(p *producer) bool {
 func (w *Writer) closeUnusedAndUnlock() {
 	var unused []*producer
 	maps.DeleteFunc(w.open, func(p *producer, _ bool) bool {
-		closes := w.current == nil || p.writes == 0 && !w.isCurrentLocked(p)
+		retired := p.writes == 0 && !w.isCurrentLocked(p)
+		closes := w.current == nil || retired
 		if closes {
 			unused = append(unused, p)
 		}

@@ -47,11 +47,14 @@ const (
 	Started
 )
 
-// A Setback is an error and its time. The zero value means that there is none.
-type Setback struct {
+// A TimedError is an error and its time. The zero value means that there is none.
+type TimedError struct {
 	Err error
 	At  time.Time
 }
+
+// Setback is the former name of TimedError.
+type Setback = TimedError
 
 // A Call changes whenever a handler call makes progress. The zero value means that there is no call.
 type Call struct {
@@ -92,11 +95,11 @@ func (p Pending) rule(limits Limits) (Blocker, time.Duration) {
 type Facts struct {
 	// Conditions that have their own events, and make the member unready at once.
 	Stopped      error
-	Refused      error   // a broker rejected a dead-letter or retry record
-	Stalled      Setback // found by the watchdog; At is the last progress
-	StallWrite   bool    // the stalled lane waits for a write, not for a handler
-	StartStalled error   // the open function or Start has exceeded StartTimeout
-	FetchErr     error   // a fetch error that keeps recurring
+	Refused      error      // a broker rejected a dead-letter or retry record
+	Stalled      TimedError // found by the watchdog; At is the last progress
+	StallWrite   bool       // the stalled worker waits for a write, not for a handler
+	StartStalled error      // the open function or Start has exceeded StartTimeout
+	FetchErr     error      // a fetch error that keeps recurring
 
 	Active bool // Run is in progress, and the partition is not being revoked
 	Paused bool
@@ -108,20 +111,20 @@ type Facts struct {
 
 	Call Call // of the oldest call, or of the wait for an abandoned one
 
-	Handler Setback // At is the first failure on the oldest record that is being retried
-	Commit  Setback // At is the first failure since the last successful commit
-	Write   Setback // a write in flight; At only identifies it
+	Handler TimedError // At is the first failure on the oldest record that is being retried
+	Commit  TimedError // At is the first failure since the last successful commit
+	Write   TimedError // a write in flight; At only identifies it
 	Pending Pending
 
 	// Startup is set until a partition's own handler has started. Err is nil unless open or Start has failed.
-	Startup Setback
+	Startup TimedError
 
 	LastFailure   time.Time // of the handler, while Handler is set
 	RetryAdvances bool      // the call that retries that record has called Progress
 
-	LastFetch Setback   // the last fetch error of the partition
-	LastWire  Setback   // the last fetch request that got no response, from any broker
-	Saturated time.Time // when a fetch response last came near kgo.FetchMaxBytes
+	LastFetch TimedError // the last fetch error of the partition
+	LastWire  TimedError // the last fetch request that got no response, from any broker
+	Saturated time.Time  // when a fetch response last came near kgo.FetchMaxBytes
 }
 
 // Limits is the part of the configuration that the rule depends on.
@@ -208,7 +211,8 @@ func (t *Tracker) Judge(now time.Time, f Facts, limits Limits) Diagnosis {
 	pendingBlocker, pendingTimeout := f.Pending.rule(limits)
 
 	v := f.halt()
-	if t.halted.observe(now, v.Blocker != "", v.Blocker); v.Blocker != "" {
+	t.halted.observe(now, v.Blocker != "", v.Blocker)
+	if v.Blocker != "" {
 		if v.Since.IsZero() {
 			v.Since = t.halted.since
 		}
@@ -283,11 +287,12 @@ func (t *Tracker) explainStarved(now time.Time, f Facts, timeout time.Duration) 
 	missing := fmt.Sprintf("the log ends at offset %d, but fetches from offset %d", f.End, f.Next)
 	// An error may precede the sample that found the partition behind, and a fetch that times out
 	// fails only once in each timeout.
-	recent := func(s Setback) bool { return s.Err != nil && now.Sub(s.At) < 3*timeout }
+	recent := func(s TimedError) bool { return s.Err != nil && now.Sub(s.At) < 3*timeout }
+	fetchesSucceed := !recent(f.LastFetch) && !recent(f.LastWire)
 	switch open := t.listed.OpenAt; {
 	case !t.listed.Answered:
 		v.Err = errors.New("the partition's leader does not return its end offset, so the lag is unknown; check that the leader is up and reachable")
-	case open >= 0 && (f.Next >= open || !recent(f.LastFetch) && !recent(f.LastWire)):
+	case open >= 0 && (f.Next >= open || fetchesSucceed):
 		// Next may be below open, because kgo drops aborted records without reporting their offsets.
 		v.Blocker = ByTransaction
 		v.Err = fmt.Errorf("a transaction that is open since offset %d holds back %d offsets; if it hangs, find it with kafka-transactions.sh find-hanging", open, f.End-open)

@@ -32,32 +32,48 @@ func TestProgressRule(t *testing.T) {
 		{name: "idle", queries: 6},
 		{name: "busy", change: func(f *Facts, s int) { f.Next, f.End = int64(s), 1000 }},
 		{name: "waiting for a retry delay or BatchWait", change: func(f *Facts, _ int) { f.End, f.Queued = 20, true }, queries: 6},
-		{name: "paused", change: func(f *Facts, _ int) { f.End, f.Paused, f.Handler = 20, true, Setback{errDown, second(0)} }, queries: 6},
-		{name: "not running", change: func(f *Facts, _ int) { f.End, f.Active, f.Commit = 20, false, Setback{errDown, second(0)} }, queries: 6},
+		{name: "paused", change: func(f *Facts, _ int) {
+			f.End = 20
+			f.Paused = true
+			f.Handler = TimedError{errDown, second(0)}
+		}, queries: 6},
+		{name: "not running", change: func(f *Facts, _ int) {
+			f.End = 20
+			f.Active = false
+			f.Commit = TimedError{errDown, second(0)}
+		}, queries: 6},
 		{name: "waiting for its turn in full responses", change: func(f *Facts, s int) { f.End, f.Saturated = 20, second(s) }, queries: 6},
-		{name: "one write after the other", change: func(f *Facts, s int) { f.Write = Setback{errUnacknowledged, second(s)} }, queries: 6},
-		{name: "moved past an oversized batch", change: func(f *Facts, _ int) { f.Next, f.End, f.LastFetch = 11, 11, Setback{tooLarge, second(0)} }, queries: 6},
+		{name: "one write after the other", change: func(f *Facts, s int) { f.Write = TimedError{errUnacknowledged, second(s)} }, queries: 6},
+		{name: "moved past an oversized batch", change: func(f *Facts, _ int) {
+			f.Next = 11
+			f.End = 11
+			f.LastFetch = TimedError{tooLarge, second(0)}
+		}, queries: 6},
 		{name: "leader down while records are queued", change: func(f *Facts, _ int) { f.Queued = true }, leaderDown: true, queries: 11},
 
-		{name: "handler fails", change: func(f *Facts, _ int) { f.Queued, f.Handler = true, Setback{errDown, second(0)} },
+		{name: "handler fails", change: func(f *Facts, _ int) { f.Queued, f.Handler = true, TimedError{errDown, second(0)} },
 			want: ByFailure, says: "down", unready: 30, queries: 6},
-		{name: "commits fail while records flow", change: func(f *Facts, s int) { f.Next, f.Commit = int64(s), Setback{errDown, second(0)} },
+		{name: "commits fail while records flow", change: func(f *Facts, s int) { f.Next, f.Commit = int64(s), TimedError{errDown, second(0)} },
 			want: ByCommit, says: "down", unready: 30},
-		{name: "write hangs", change: func(f *Facts, _ int) { f.Write = Setback{errUnacknowledged, second(-600)} },
+		{name: "write hangs", change: func(f *Facts, _ int) { f.Write = TimedError{errUnacknowledged, second(-600)} },
 			want: ByWrite, says: "not acknowledged", known: 10, unready: 30, queries: 6},
 		{name: "committed offset withheld", change: func(f *Facts, _ int) { f.Stage, f.Next = AwaitingOffset, -1 },
 			want: ByStart, says: "coordinator", known: 10, unready: 30, queries: 6},
 		{name: "AdjustFetchOffsetsFn hangs", change: func(f *Facts, _ int) { f.Stage, f.Next = AdjustingOffset, -1 },
 			want: ByStart, says: "AdjustFetchOffsetsFn", known: 10, unready: 30, queries: 6},
-		{name: "oversized batch", change: func(f *Facts, _ int) { f.LastFetch = Setback{tooLarge, second(0)} },
+		{name: "oversized batch", change: func(f *Facts, _ int) { f.LastFetch = TimedError{tooLarge, second(0)} },
 			want: ByFetch, says: "Seek to offset 11", unready: 30, queries: 6},
-		{name: "fetches time out", change: func(f *Facts, s int) { f.End, f.LastWire, f.Saturated = 20, Setback{errDown, second(s)}, second(s) },
+		{name: "fetches time out", change: func(f *Facts, s int) {
+			f.End = 20
+			f.LastWire = TimedError{errDown, second(s)}
+			f.Saturated = second(s)
+		},
 			want: ByFetch, says: "FetchMaxBytes", known: 15, unready: 30, queries: 6},
-		{name: "fetches return nothing, long after an error", change: func(f *Facts, _ int) { f.End, f.LastFetch = 20, Setback{errDown, second(-3600)} },
+		{name: "fetches return nothing, long after an error", change: func(f *Facts, _ int) { f.End, f.LastFetch = 20, TimedError{errDown, second(-3600)} },
 			want: ByFetch, says: "return no records", known: 15, unready: 30, queries: 6},
 		{name: "leader down", leaderDown: true,
 			want: ByFetch, says: "lag is unknown", known: 30, unready: 45, queries: 11},
-		{name: "open transaction", change: func(f *Facts, s int) { f.End, f.LastWire = 20, Setback{errDown, second(s)} }, openAt: 10,
+		{name: "open transaction", change: func(f *Facts, s int) { f.End, f.LastWire = 20, TimedError{errDown, second(s)} }, openAt: 10,
 			want: ByTransaction, says: "since offset 10", known: 15, unready: 30, queries: 6},
 		{name: "open transaction after aborted records", change: func(f *Facts, _ int) { f.End = 20 }, openAt: 15,
 			want: ByTransaction, says: "since offset 15", known: 15, unready: 30, queries: 6},
@@ -65,7 +81,7 @@ func TestProgressRule(t *testing.T) {
 		{name: "stopped", change: func(f *Facts, _ int) { f.Stopped = errDown }, want: ByStop, says: "down", queries: 6},
 		{name: "write rejected", change: func(f *Facts, _ int) { f.Refused = errDown }, want: ByWrite, says: "down", queries: 6},
 		{name: "recurring fetch error", change: func(f *Facts, _ int) { f.FetchErr = errDown }, want: ByFetch, says: "down", queries: 6},
-		{name: "handler stalled", change: func(f *Facts, _ int) { f.Stalled = Setback{errStalled, second(-30)} }, want: ByStall, says: "no progress", queries: 6},
+		{name: "handler stalled", change: func(f *Facts, _ int) { f.Stalled = TimedError{errStalled, second(-30)} }, want: ByStall, says: "no progress", queries: 6},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			for _, timeout := range []time.Duration{30 * time.Second, 0} {
@@ -82,7 +98,8 @@ func TestProgressRule(t *testing.T) {
 						want = ""
 					}
 					unready := want != "" && s >= test.unready && (timeout > 0 || test.unready == 0)
-					if v.Blocker != want || v.Unready != unready || (v.Err != nil) != (want != "") || want != "" && !strings.Contains(v.Err.Error(), test.says) {
+					wrongText := v.Err != nil && !strings.Contains(v.Err.Error(), test.says)
+					if v.Blocker != want || v.Unready != unready || (v.Err != nil) != (want != "") || wrongText {
 						t.Fatalf("StallTimeout %s, second %d: got %q, unready %t, error %v; want %q, unready %t, error with %q", timeout, s, v.Blocker, v.Unready, v.Err, want, unready, test.says)
 					}
 					if rule.NeedsEnd(second(s)) {

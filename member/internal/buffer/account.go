@@ -28,7 +28,8 @@ func (a *Account) MayResume(blocked, lastBatch bool) bool {
 	limit := b.limit(blocked)
 	// Memory is freed a batch at a time, so the last batch may exceed half the limit until the
 	// handler is idle. Close to trimming, an earlier fetch would only be dropped.
-	return a.bytes <= limit/2 || a.bytes <= limit && lastBatch && b.queued.Load() <= b.size+b.size/4
+	lastBatchFits := a.bytes <= limit && lastBatch && b.queued.Load() <= b.size+b.size/4
+	return a.bytes <= limit/2 || lastBatchFits
 }
 
 // HasTooMuchPending reports whether the partition's next call has to wait. A partition within its share never

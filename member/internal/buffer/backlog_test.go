@@ -68,14 +68,16 @@ func TestABacklogInManyPartitionsKeepsTheHandlersBusy(t *testing.T) {
 			return member.Each(func(context.Context, *kgo.Record) error {
 				began.CompareAndSwap(nil, new(time.Now()))
 				time.Sleep(time.Millisecond)
-				if handled.Add(1); time.Since(*began.Load()) <= ideal {
+				handled.Add(1)
+				if time.Since(*began.Load()) <= ideal {
 					inTime.Add(1)
 				}
 				return nil
 			})
 		})
 		const all = partitions * batches * each
-		if time.Sleep(10 * time.Second); handled.Load() != all {
+		time.Sleep(10 * time.Second)
+		if handled.Load() != all {
 			t.Fatalf("got %d records handled, want %d", handled.Load(), all)
 		}
 		if busy := 100 * inTime.Load() / all; busy < 70 {

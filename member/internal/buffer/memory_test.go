@@ -19,7 +19,9 @@ import (
 // run starts a member of topic "t". It does not use membertest's Start, which keeps every record.
 func run(t *testing.T, kafka *membertest.Kafka, cfg member.Config, handler func(*member.Member) member.Handler) *member.Member {
 	t.Helper()
-	cfg.Group, cfg.Topics, cfg.Client = "g", []string{"t"}, kafka.Client()
+	cfg.Group = "g"
+	cfg.Topics = []string{"t"}
+	cfg.Client = kafka.Client()
 	m, err := member.New(cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -73,7 +75,9 @@ func TestWaitingRecordsDoNotKeepResponsesAlive(t *testing.T) {
 	for _, pause := range []bool{false, true} {
 		membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 			kafka.CreateTopic("t", 2)
-			write, large, small := writeUncompressed(t, kafka), noise(300_000), noise(100)
+			write := writeUncompressed(t, kafka)
+			large := noise(300_000)
+			small := noise(100)
 			release := make(chan struct{})
 			var intact atomic.Int64
 			m := run(t, kafka, member.Config{BufferBytes: size}, func(*member.Member) member.Handler {

@@ -60,7 +60,9 @@ func Copy(records []*kgo.Record) []*kgo.Record {
 	for i, r := range records {
 		c := &copies[i]
 		*c = *r
-		c.Key, c.Value, c.Headers = clone(r.Key), clone(r.Value), slices.Clone(r.Headers)
+		c.Key = clone(r.Key)
+		c.Value = clone(r.Value)
+		c.Headers = slices.Clone(r.Headers)
 		for j, h := range c.Headers {
 			c.Headers[j] = kgo.RecordHeader{Key: strings.Clone(h.Key), Value: clone(h.Value)}
 		}

@@ -53,7 +53,8 @@ func (s *Sizer) Options(bufferBytes int64, user []kgo.Opt) []kgo.Opt {
 	s.setsPartition = true
 	for _, opt := range user {
 		if kgox.OptionName(opt) == "FetchMaxPartitionBytes" { // kgo would lower it to the total
-			total, s.setsPartition = max(total, kgox.ValueOf[int32](opt, kgo.FetchMaxPartitionBytes)), false
+			total = max(total, kgox.ValueOf[int32](opt, kgo.FetchMaxPartitionBytes))
+			s.setsPartition = false
 		}
 	}
 	return []kgo.Opt{kgo.FetchMaxBytes(total)}
@@ -106,12 +107,14 @@ func (s *Sizer) Resize(load Load) (outdated bool) {
 	if load.decoded == 0 {
 		return false
 	}
-	load.largestBatch, load.slow = s.largestBatch.Swap(0), s.slow.Load()
+	load.largestBatch = s.largestBatch.Swap(0)
+	load.slow = s.slow.Load()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.inSessions = max(s.inSessions, s.current.partition)
 	s.applyLocked(s.next(load))
-	if outdated = s.IsFull(load) && s.current.partition < s.inSessions/2; outdated {
+	outdated = s.IsFull(load) && s.current.partition < s.inSessions/2
+	if outdated {
 		s.inSessions = 0
 	}
 	return outdated
@@ -145,7 +148,8 @@ func (s *Sizer) next(load Load) fetchSizes {
 		partition := max(load.share/2, minPartitionFetchBytes, s.fitBatches(load))
 		// Handlers keep up, or few partitions have a backlog and there is room. The limit grows in
 		// steps, because the queues may have run empty only for a moment.
-		if !behind || !large && load.queued <= load.buffer {
+		smallBacklog := !large && load.queued <= load.buffer
+		if !behind || smallBacklog {
 			partition = max(partition, 2*int64(s.current.partition))
 		}
 		next.partition = int32(min(partition, int64(next.partition)))

@@ -31,20 +31,29 @@ func (c *Channel) first(ctx context.Context, brokers []Broker, req kmsg.Request)
 	}
 	results := make(chan result, len(brokers))
 	c.mu.Lock()
-	patience := min(max(c.period/4, 2*c.latency), c.settings.Session/3) // the whole network may be slow
+	hedgeDelay := min(max(c.period/4, 2*c.latency), c.settings.Session/3) // the whole network may be slow
 	c.mu.Unlock()
 	for pending := 0; len(brokers) > 0 || pending > 0; {
 		var next <-chan time.Time
 		if len(brokers) > 0 {
-			b, req := brokers[0], own(req) // the caller may reuse req while this attempt is running
-			if !c.spawn(func() { resp, err := c.Send(ctx, Normal, b, req); results <- result{resp, err} }) {
+			b := brokers[0]
+			req := copyRequest(req) // the caller may reuse req while this attempt is running
+			started := c.spawn(func() {
+				resp, err := c.Send(ctx, Normal, b, req)
+				results <- result{resp, err}
+			})
+			if !started {
 				return nil, kgo.ErrClientClosed
 			}
-			brokers, pending, next = brokers[1:], pending+1, time.After(patience)
+			brokers = brokers[1:]
+			pending++
+			next = time.After(hedgeDelay)
 		}
 		select {
 		case r := <-results:
-			if pending, err = pending-1, r.err; err == nil {
+			pending--
+			err = r.err
+			if err == nil {
 				c.mu.Lock()
 				defer c.mu.Unlock()
 				c.latency = time.Since(r.resp.Sent)
@@ -72,14 +81,15 @@ func (c *Channel) candidates(last string) []Broker {
 	}
 	c.mu.Lock()
 	c.rotation++
-	turn, offset := c.rotation, c.offset
+	rotation := c.rotation
+	offset := c.offset
 	c.mu.Unlock()
 
 	var list, tail []Broker
 	for _, from := range [][]Broker{known, seeds} {
 		n := min(len(from), maxCandidates)
 		for i := range n {
-			if b := from[(offset+(turn+i)%n)%len(from)]; b.Address == last {
+			if b := from[(offset+(rotation+i)%n)%len(from)]; b.Address == last {
 				tail = append(tail, b)
 			} else {
 				list = append(list, b)
@@ -107,13 +117,15 @@ func brokersIn(metadata *kmsg.MetadataResponse) (brokers []Broker) {
 // Leaders groups partitions by their leader, and omits those without one. It uses kgo's metadata, unless
 // refresh is true, that lacks a partition, or a leader has failed to respond.
 func (c *Channel) Leaders(ctx context.Context, parts []kgox.TopicPartition, refresh bool) map[Broker][]kgox.TopicPartition {
-	brokers, ids := c.known(), make(map[kgox.TopicPartition]int32, len(parts))
+	brokers := c.known()
+	ids := make(map[kgox.TopicPartition]int32, len(parts))
 	group := func() (leaders map[Broker][]kgox.TopicPartition, complete bool) {
 		byID := make(map[int32]Broker, len(brokers))
 		for _, b := range brokers {
 			byID[b.ID] = b
 		}
-		leaders, complete = make(map[Broker][]kgox.TopicPartition), true
+		leaders = make(map[Broker][]kgox.TopicPartition)
+		complete = true
 		for _, tp := range parts {
 			if b, ok := byID[ids[tp]]; ok {
 				leaders[b] = append(leaders[b], tp)

@@ -46,7 +46,7 @@ type Channel struct {
 	Connections kgox.Connections
 
 	cfg      Config
-	doubted  chan struct{} // capacity 1: look the coordinator up
+	lookups  chan struct{} // capacity 1: look the coordinator up
 	moved    chan struct{} // capacity 1: a lookup has found another coordinator
 	watched  groupWatch
 	renewals renewals
@@ -87,7 +87,7 @@ type Response struct {
 // New returns a channel without a client.
 func New(cfg Config) *Channel {
 	c := &Channel{
-		cfg: cfg, doubted: make(chan struct{}, 1), moved: make(chan struct{}, 1),
+		cfg: cfg, lookups: make(chan struct{}, 1), moved: make(chan struct{}, 1),
 		offset: rand.N(1 << 16), // so that the members of a group do not all use the same brokers
 		pools:  make(map[Broker]*pool),
 	}

@@ -108,7 +108,7 @@ func TestImpatientCallersNeitherQueueRequestsNorReconnect(t *testing.T) {
 				time.Sleep(4 * time.Second)
 			}
 		})
-		conn := r.coordinatorPool().oldest().conn()
+		conn := r.coordinatorPool().oldest().socket()
 		for range 38 {
 			if err := r.describe(100 * time.Millisecond); !errors.Is(err, context.DeadlineExceeded) {
 				t.Fatalf("got %v, want the caller's timeout", err)
@@ -119,7 +119,7 @@ func TestImpatientCallersNeitherQueueRequestsNorReconnect(t *testing.T) {
 			t.Errorf("a heartbeat returned %v after %s, want it to wait for at most a tenth of the session", err, time.Since(began))
 		}
 		time.Sleep(time.Second)
-		same := conn == r.coordinatorPool().oldest().conn()
+		same := conn == r.coordinatorPool().oldest().socket()
 		if sent := r.link.Counts().Requests[kmsg.DescribeGroups] - 1; sent != 1 || !same {
 			t.Errorf("got %d requests, on the same connection: %t; want 1 and true", sent, same)
 		}
@@ -285,7 +285,8 @@ func TestKgoKeepsItsPartitionsIfItsHeartbeatConnectionIsDropped(t *testing.T) {
 			c.Drop()
 		}
 		r.keepLease()
-		if time.Sleep(3 * session); r.losses.Load() > 0 {
+		time.Sleep(3 * session)
+		if r.losses.Load() > 0 {
 			t.Errorf("kgo lost its partitions %d times, want it to reconnect within the session", r.losses.Load())
 		}
 	})
@@ -298,7 +299,8 @@ func TestAJoinThatWaitsForOthersCostsNoPartitions(t *testing.T) {
 		over := time.Now().Add(3 * session)
 		r.link.OnRequest(func(c *greynet.Conn, key kmsg.Key) {
 			if key == kmsg.JoinGroup {
-				if time.Sleep(time.Until(over)); !c.Open() {
+				time.Sleep(time.Until(over))
+				if !c.Open() {
 					c.Drop()
 				}
 			}
@@ -356,7 +358,8 @@ func TestConnectionsUseTheClientsCredentialsAndHooksAndClose(t *testing.T) {
 		if got, want := hook.describe.Load(), cluster.CoordinatorFor("g"); got == nil || got.NodeID != want {
 			t.Errorf("the hook saw the request at %+v, want broker %d", got, want)
 		}
-		if client.Close(); hook.open.Load() != 0 || !errors.Is(r.describe(time.Second), kgo.ErrClientClosed) {
+		client.Close()
+		if hook.open.Load() != 0 || !errors.Is(r.describe(time.Second), kgo.ErrClientClosed) {
 			t.Errorf("got %d connections after Close, and error %v; want none and ErrClientClosed", hook.open.Load(), r.describe(time.Second))
 		}
 	})
@@ -372,14 +375,16 @@ func TestAnIdleConnectionClosesAndSendsNothing(t *testing.T) {
 			if _, err := ch.Send(t.Context(), Normal, to, &kmsg.ListGroupsRequest{}); err != nil {
 				t.Fatal(err)
 			}
-			line := ch.pool(to).oldest()
+			pooled := ch.pool(to).oldest()
 			conn := link.Conns()[len(link.Conns())-1]
-			if time.Sleep(2 * time.Minute); conn.Open() {
+			time.Sleep(2 * time.Minute)
+			if conn.Open() {
 				t.Error("the connection is open after two minutes, want it closed")
 			}
-			last := line.conn()
-			if time.Sleep(time.Hour); line.conn() != nil && line.conn() != last {
-				t.Error("the line has dialed without a request, want no metadata refresh")
+			last := pooled.socket()
+			time.Sleep(time.Hour)
+			if pooled.socket() != nil && pooled.socket() != last {
+				t.Error("the connection has dialed without a request, want no metadata refresh")
 			}
 		}
 	})

@@ -26,7 +26,7 @@ type coordinator struct {
 
 	pending      int       // requests that wait for it
 	pendingSince time.Time // since when there have been any
-	heard        time.Time // when it last responded
+	responded    time.Time // when it last responded
 	heartbeat    roundTrip // the last one that it responded to
 	handshake    roundTrip // the last one that probeCoordinator completed
 }
@@ -57,7 +57,8 @@ func (r Route) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, er
 // Send sends req to the coordinator. While that is unreachable, loading or moving, it retries within ctx,
 // kgo.RequestRetries and kgo.RetryTimeout.
 func (r Route) Send(ctx context.Context, req kmsg.Request) (Response, error) {
-	c, began := r.Channel, time.Now()
+	c := r.Channel
+	began := time.Now()
 	var last error
 	for tries := 1; ; tries++ {
 		resp, changed, err := r.try(ctx, req)
@@ -74,8 +75,9 @@ func (r Route) Send(ctx context.Context, req kmsg.Request) (Response, error) {
 		case responded && !code.Retriable: // from SASL, or from the lookup
 			return Response{}, err
 		}
-		if last = cmp.Or(err, refusal); refusal != kerr.CoordinatorLoadInProgress {
-			xsync.Signal(c.doubted)
+		last = cmp.Or(err, refusal)
+		if refusal != kerr.CoordinatorLoadInProgress {
+			xsync.Signal(c.lookups)
 		}
 		backoff := c.backoff(tries)
 		if !kgox.WouldRetry(c.client, req.Key(), tries, time.Since(began)+backoff) {
@@ -102,7 +104,7 @@ func (r Route) try(ctx context.Context, req kmsg.Request) (Response, <-chan stru
 	c := r.Channel
 	to, changed, _ := c.current()
 	if to == (Broker{}) {
-		xsync.Signal(c.doubted)
+		xsync.Signal(c.lookups)
 		select {
 		case <-changed.Done():
 		case <-ctx.Done():
@@ -111,7 +113,8 @@ func (r Route) try(ctx context.Context, req kmsg.Request) (Response, <-chan stru
 			return Response{}, nil, kgo.ErrClientClosed
 		}
 		var failure error
-		if to, changed, failure = c.current(); to == (Broker{}) {
+		to, changed, failure = c.current()
+		if to == (Broker{}) {
 			return Response{}, nil, fmt.Errorf("cannot find the coordinator of group %q: %w", c.settings.Group, failure)
 		}
 	}
@@ -124,16 +127,18 @@ func (r Route) try(ctx context.Context, req kmsg.Request) (Response, <-chan stru
 		p.interrupt()
 	})()
 	c.update(func(co *coordinator) {
-		if co.pending++; co.pending == 1 {
+		co.pending++
+		if co.pending == 1 {
 			co.pendingSince = time.Now()
 		}
 	})
 	resp, err := p.send(attempt, r.Priority, req)
 	c.update(func(co *coordinator) {
-		if co.pending--; err != nil || co.broker != to || coordinatorError(resp.Response) == kerr.NotCoordinator {
+		co.pending--
+		if err != nil || co.broker != to || coordinatorError(resp.Response) == kerr.NotCoordinator {
 			return
 		}
-		co.heard = time.Now()
+		co.responded = time.Now()
 		if r.Priority == Urgent {
 			co.heartbeat = roundTrip{resp.Sent, time.Since(resp.Sent)}
 		}
@@ -175,7 +180,8 @@ func (c *Channel) update(f func(*coordinator)) {
 func (c *Channel) found(b Broker, failure error) (changed bool) {
 	c.update(func(co *coordinator) {
 		co.failure = failure
-		if changed = failure == nil && b != co.broker; changed {
+		changed = failure == nil && b != co.broker
+		if changed {
 			co.broker, co.since = b, time.Now()
 		}
 		if changed || co.broker == (Broker{}) {
@@ -194,7 +200,7 @@ func (c *Channel) locate() {
 		select {
 		case <-ctx.Done():
 			return
-		case <-c.doubted:
+		case <-c.lookups:
 		}
 		former, _, _ := c.current()
 		c.update(func(co *coordinator) { co.lookedUp = time.Time{} })
@@ -202,9 +208,11 @@ func (c *Channel) locate() {
 		resp, err := c.first(ctx, c.candidates(former.Address), kgox.CoordinatorRequest(c.settings.Group))
 		if err == nil {
 			found := kgox.CoordinatorIn(resp)
-			b, err = brokerAt(found.NodeID, found.Host, found.Port), kerr.ErrorForCode(found.ErrorCode)
+			b = brokerAt(found.NodeID, found.Host, found.Port)
+			err = kerr.ErrorForCode(found.ErrorCode)
 		}
-		if c.update(func(co *coordinator) { co.lookedUp = time.Now() }); c.found(b, err) {
+		c.update(func(co *coordinator) { co.lookedUp = time.Now() })
+		if c.found(b, err) {
 			xsync.Signal(c.moved)
 		}
 	}

@@ -5,7 +5,7 @@
 // has one connection per broker, which it opens on demand. Heartbeats keep the coordinator's open, so a commit
 // needs no new login. It guarantees that:
 //
-//   - A connection has one request in flight. A request whose context is canceled before its turn is
+//   - A connection has one request in flight. A request whose context is canceled while it is queued is
 //     never sent.
 //   - A broker gets [Normal] requests one at a time and in order.
 //   - [Urgent] requests go first. Once they have waited for a tenth of a session timeout, a second

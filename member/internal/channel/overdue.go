@@ -90,14 +90,18 @@ func (c *Channel) OnBrokerDisconnect(_ kgo.BrokerMetadata, conn net.Conn) {
 func (w *groupWatch) written(to kgo.BrokerMetadata, key kmsg.Key) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	j, broker := &w.conns, to.NodeID
+	watch := &w.conns
+	broker := to.NodeID
 	on, ok := connOf(broker, key)
-	if conn := j.unused[broker]; ok && conn != nil && j.conns[on] == nil { // otherwise it was for a canceled request
-		j.conns[on] = conn
+	if conn := watch.unused[broker]; ok && conn != nil && watch.conns[on] == nil { // otherwise it was for a canceled request
+		watch.conns[on] = conn
 	}
-	delete(j.unused, broker)
+	delete(watch.unused, broker)
 	if kgox.IsMembershipRequest(key) {
-		j.key, j.conn, j.written, j.probed = key, j.conns[on], time.Now(), false
+		watch.key = key
+		watch.conn = watch.conns[on]
+		watch.written = time.Now()
+		watch.probed = false
 	}
 }
 
@@ -107,8 +111,8 @@ func (w *groupWatch) finished(broker int32, key kmsg.Key, err error) {
 	if err == nil && w.hung.ID == broker { // it is only slow
 		w.hung = Broker{}
 	}
-	if j := &w.conns; key == j.key && j.conn != nil { // it was not interrupted
-		j.conn, j.repeats = nil, 0
+	if watch := &w.conns; key == watch.key && watch.conn != nil { // it was not interrupted
+		watch.conn, watch.repeats = nil, 0
 	}
 }
 
@@ -118,32 +122,36 @@ func (c *Channel) repeatOverdue(co coordinator) {
 	w := &c.watched
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	j, response := &w.conns, co.heartbeat
-	if j.conn == nil || c.cfg.Commits && j.key == kmsg.Heartbeat { // nothing would repair a commit that arrives after its retry
+	watch := &w.conns
+	response := co.heartbeat
+	carriesCommits := c.cfg.Commits && watch.key == kmsg.Heartbeat // nothing would repair a commit that arrives after its retry
+	if watch.conn == nil || carriesCommits {
 		return
 	}
-	patience := c.settings.Session / 3 << min(j.repeats, 8)
-	if !c.cfg.Commits && response.sent.Before(j.written) && co.pending == 0 {
-		if response = co.handshake; !j.probed && time.Since(j.written) >= patience {
-			j.probed = c.spawn(func() { c.probeCoordinator(co.broker) })
+	minWait := c.settings.Session / 3 << min(watch.repeats, 8)
+	if !c.cfg.Commits && response.sent.Before(watch.written) && co.pending == 0 {
+		response = co.handshake
+		if !watch.probed && time.Since(watch.written) >= minWait {
+			watch.probed = c.spawn(func() { c.probeCoordinator(co.broker) })
 		}
 	}
 	// A slow coordinator needs time for the other members' requests, and for a new handshake.
-	late := patience + 4*response.took
-	if time.Since(j.written) < late || response.sent.Sub(j.written) < min(late/2, patience) {
+	late := minWait + 4*response.took
+	if time.Since(watch.written) < late || response.sent.Sub(watch.written) < min(late/2, minWait) {
 		return
 	}
-	tries := j.repeats + 2 // allows for one failure of another kind
+	tries := watch.repeats + 2 // allows for one failure of another kind
 	backoff := kgox.Value[func(int) time.Duration](c.client, kgo.RetryBackoffFn)(tries)
-	if c.cfg.Settings.Group != "" || kgox.WouldRetry(c.client, int16(j.key), tries, time.Since(w.settled)+backoff) {
-		kgox.Interrupt(j.conn)
-		j.conn = nil
-		j.repeats++
+	if c.cfg.Settings.Group != "" || kgox.WouldRetry(c.client, int16(watch.key), tries, time.Since(w.settled)+backoff) {
+		kgox.Interrupt(watch.conn)
+		watch.conn = nil
+		watch.repeats++
 	}
 }
 
 func (c *Channel) probeCoordinator(b Broker) {
-	if began := time.Now(); c.accepts(b) {
+	began := time.Now()
+	if c.accepts(b) {
 		c.update(func(co *coordinator) { co.handshake = roundTrip{began, time.Since(began)} })
 	}
 }

@@ -13,64 +13,64 @@ import (
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
-// A pool schedules the requests to one broker. It has one line, and a second while the broker is slow. Only one
-// Normal request is in flight, so that commits stay in order and leave the other line to heartbeats.
+// A pool schedules the requests to one broker. It has one connection, and a second while the broker is slow. Only one
+// Normal request is in flight, so that commits stay in order and leave the other connection to heartbeats.
 type pool struct {
-	channel  *Channel
-	broker   Broker
-	patience time.Duration // how long Urgent requests may wait per session timeout, before a second line is opened
-	failing  atomic.Bool   // the last request got no response
+	channel *Channel
+	broker  Broker
+	maxWait time.Duration // how long Urgent requests may wait per session timeout, before a second connection is opened
+	failing atomic.Bool   // the last request got no response
 
 	mu      sync.Mutex
-	lines   []*line // the first free line is used, which keeps that one open
-	waiting []*turn // in order of arrival
-	active  []*turn
-	slowAt  time.Time // when a request last took or waited longer than patience
+	conns   []*brokerConn  // the first free connection is used, which keeps that one open
+	waiting []*reservation // in order of arrival
+	active  []*reservation
+	slowAt  time.Time // when a request last took or waited longer than maxWait
 
 	waited      time.Duration // by Urgent requests
 	waitedSince time.Time
 
-	growing  bool // a second line is connecting
-	refusals int  // of the second line, in a row
+	growing  bool // a second connection is connecting
+	refusals int  // of the second connection, in a row
 	growAt   time.Time
 }
 
-// A turn is one request's use of a line.
-type turn struct {
+// A reservation is one request's use of a connection.
+type reservation struct {
 	priority Priority
-	granted  chan struct{} // closed when line and began are set
-	line     *line
+	granted  chan struct{} // closed when conn and began are set
+	conn     *brokerConn
 	began    time.Time
 }
 
 func newPool(c *Channel, b Broker) *pool {
-	return &pool{channel: c, broker: b, patience: c.settings.Session / 10, lines: []*line{newLine(c, b)}}
+	return &pool{channel: c, broker: b, maxWait: c.settings.Session / 10, conns: []*brokerConn{newBrokerConn(c, b)}}
 }
 
-// send sends req when it is its turn. If ctx is canceled after that, the request keeps the line.
+// send sends req once it gets a connection. If ctx is canceled after that, the request keeps the connection.
 func (p *pool) send(ctx context.Context, priority Priority, req kmsg.Request) (Response, error) {
-	t := p.enqueue(priority)
-	if !p.await(ctx, t) {
-		p.finish(t, nil)
+	r := p.enqueue(priority)
+	if !p.await(ctx, r) {
+		p.finish(r, nil)
 		return Response{}, ctx.Err()
 	}
 	var resp Response
 	var err error
 	done := make(chan struct{})
-	req = own(req)
+	req = copyRequest(req)
 	started := p.channel.spawn(func() {
 		defer close(done)
-		resp, err = t.line.exchange(ctx, priority, req)
+		resp, err = r.conn.exchange(ctx, priority, req)
 		if err == errUnsent {
 			err = ctx.Err()
-			p.finish(t, nil)
+			p.finish(r, nil)
 			return
 		}
 		p.failing.Store(err != nil)
-		p.finish(t, err)
+		p.finish(r, err)
 	})
 	if !started {
-		p.finish(t, nil)
+		p.finish(r, nil)
 		return Response{}, kgo.ErrClientClosed
 	}
 	select {
@@ -88,32 +88,32 @@ func (p *pool) prepare() {
 	p.mu.Unlock()
 	if unused {
 		p.channel.spawn(func() {
-			t := p.enqueue(Urgent)
-			<-t.granted
-			p.finish(t, t.line.open(Urgent))
+			r := p.enqueue(Urgent)
+			<-r.granted
+			p.finish(r, r.conn.open(Urgent))
 		})
 	}
 }
 
-func (p *pool) enqueue(priority Priority) *turn {
-	t := &turn{priority: priority, granted: make(chan struct{})}
+func (p *pool) enqueue(priority Priority) *reservation {
+	r := &reservation{priority: priority, granted: make(chan struct{})}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.waiting = append(p.waiting, t)
+	p.waiting = append(p.waiting, r)
 	p.grantLocked()
-	return t
+	return r
 }
 
-// await returns false if ctx is canceled before t gets a line.
-func (p *pool) await(ctx context.Context, t *turn) bool {
+// await returns false if ctx is canceled before r gets a connection.
+func (p *pool) await(ctx context.Context, r *reservation) bool {
 	var overdue <-chan time.Time
-	if t.priority == Urgent && !xsync.Closed(t.granted) {
-		overdue = time.After(p.patienceLeft())
+	if r.priority == Urgent && !xsync.Closed(r.granted) {
+		overdue = time.After(p.waitLeft())
 		defer p.noteWait(time.Now())
 	}
 	for {
 		select {
-		case <-t.granted:
+		case <-r.granted:
 			return true
 		case <-ctx.Done():
 			return false
@@ -123,16 +123,16 @@ func (p *pool) await(ctx context.Context, t *turn) bool {
 	}
 }
 
-// patienceLeft returns how long the next Urgent request waits for a second line. Waits add up, because heartbeats
-// that often wait also take much of the line's time from commits.
-func (p *pool) patienceLeft() time.Duration {
+// waitLeft returns how long the next Urgent request waits for a second connection. Waits add up, because heartbeats
+// that often wait also take much of the connection's time from commits.
+func (p *pool) waitLeft() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if time.Since(p.waitedSince) >= p.channel.settings.Session {
 		p.waited = 0
 		p.waitedSince = time.Now()
 	}
-	return p.patience - p.waited
+	return p.maxWait - p.waited
 }
 
 func (p *pool) noteWait(began time.Time) {
@@ -141,10 +141,10 @@ func (p *pool) noteWait(began time.Time) {
 	p.waited += time.Since(began)
 }
 
-// grantLocked gives each free line to the next request.
+// grantLocked gives each free connection to the next request.
 func (p *pool) grantLocked() {
-	for _, l := range p.lines {
-		if slices.ContainsFunc(p.active, func(t *turn) bool { return t.line == l }) {
+	for _, conn := range p.conns {
+		if slices.ContainsFunc(p.active, func(r *reservation) bool { return r.conn == conn }) {
 			continue
 		}
 		next := firstWith(Urgent, p.waiting)
@@ -156,86 +156,86 @@ func (p *pool) grantLocked() {
 		}
 		p.waiting = without(p.waiting, next)
 		p.active = append(p.active, next)
-		next.line = l
+		next.conn = conn
 		next.began = time.Now()
 		close(next.granted)
 	}
 }
 
-// finish ends a turn, which may still be waiting. err is the failure of its line.
-func (p *pool) finish(t *turn, err error) {
+// finish ends a reservation, which may still be waiting. err is the failure of its connection.
+func (p *pool) finish(r *reservation, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.waiting = without(p.waiting, t)
-	p.active = without(p.active, t)
-	if t.line != nil && time.Since(t.began) >= p.patience {
+	p.waiting = without(p.waiting, r)
+	p.active = without(p.active, r)
+	if r.conn != nil && time.Since(r.began) >= p.maxWait {
 		p.slowAt = time.Now()
 	}
 	recovered := len(p.active) == 0 && time.Since(p.slowAt) >= p.channel.settings.Session
 	switch {
-	case len(p.lines) == 1:
+	case len(p.conns) == 1:
 	case err != nil:
-		p.removeLocked(t.line)
+		p.removeLocked(r.conn)
 	case recovered:
-		p.removeLocked(p.lines[1])
+		p.removeLocked(p.conns[1])
 	}
 	p.grantLocked()
 }
 
-func (p *pool) removeLocked(l *line) {
-	p.lines = without(p.lines, l)
-	l.close()
+func (p *pool) removeLocked(conn *brokerConn) {
+	p.conns = without(p.conns, conn)
+	conn.close()
 }
 
-// grow adds a second line once that has connected. No request depends on it before, because the broker may
+// grow adds a second connection once that has connected. No request depends on it before, because the broker may
 // refuse it.
 func (p *pool) grow() {
 	p.mu.Lock()
-	if p.growing || len(p.lines) > 1 || time.Now().Before(p.growAt) {
+	if p.growing || len(p.conns) > 1 || time.Now().Before(p.growAt) {
 		p.mu.Unlock()
 		return
 	}
 	p.growing = true
 	p.mu.Unlock()
 
-	l := newLine(p.channel, p.broker)
-	err := l.open(Urgent)
+	conn := newBrokerConn(p.channel, p.broker)
+	err := conn.open(Urgent)
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.growing = false
 	if err != nil {
-		l.close()
+		conn.close()
 		p.refusals++
 		p.growAt = time.Now().Add(xsync.Backoff(p.refusals))
 		return
 	}
 	p.refusals = 0
 	p.slowAt = time.Now()
-	p.lines = append(p.lines, l)
+	p.conns = append(p.conns, conn)
 	p.grantLocked()
 }
 
-// oldest returns the line that was opened first.
-func (p *pool) oldest() *line {
+// oldest returns the connection that was opened first.
+func (p *pool) oldest() *brokerConn {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.lines[0]
+	return p.conns[0]
 }
 
 // interrupt fails the requests in flight.
 func (p *pool) interrupt() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, t := range p.active {
-		t.line.interrupt()
+	for _, r := range p.active {
+		r.conn.interrupt()
 	}
 }
 
-func firstWith(priority Priority, turns []*turn) *turn {
-	for _, t := range turns {
-		if t.priority == priority {
-			return t
+func firstWith(priority Priority, reservations []*reservation) *reservation {
+	for _, r := range reservations {
+		if r.priority == priority {
+			return r
 		}
 	}
 	return nil

@@ -17,37 +17,37 @@ const probeTimeout = time.Second
 func (c *Channel) Probe(broker kgo.BrokerMetadata, confirm func() bool) {
 	b := brokerAt(broker.NodeID, broker.Host, broker.Port)
 	c.spawn(func() {
-		l := c.pool(b).oldest()
-		if c.hasDropped(l) && confirm() {
-			l.interrupt()
+		conn := c.pool(b).oldest()
+		if c.hasDropped(conn) && confirm() {
+			conn.interrupt()
 		}
 	})
 }
 
-// hasDropped reports whether the open connection of l gets no response, although a later one does.
-func (c *Channel) hasDropped(l *line) bool {
+// hasDropped reports whether the open connection of conn gets no response, although a later one does.
+func (c *Channel) hasDropped(conn *brokerConn) bool {
 	began := time.Now()
-	old := l.conn()
+	old := conn.socket()
 	silent := func() bool {
 		read, ok := kgox.LastRead(*old)
-		return ok && read.Before(began) && l.conn() == old
+		return ok && read.Before(began) && conn.socket() == old
 	}
 	if old == nil {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(c.client.Context(), probeTimeout)
 	defer cancel()
-	_, _ = c.Send(ctx, Normal, l.broker, kgox.MetadataRequest()) // it stays in flight after the timeout
-	return silent() && c.accepts(l.broker) && silent()
+	_, _ = c.Send(ctx, Normal, conn.broker, kgox.MetadataRequest()) // it stays in flight after the timeout
+	return silent() && c.accepts(conn.broker) && silent()
 }
 
 // accepts reports whether a new connection to b completes its handshake. The open ones may all be dropped.
 func (c *Channel) accepts(b Broker) bool {
-	k := openLink(c, b)
-	if k == nil {
+	client := openBrokerClient(c, b)
+	if client == nil {
 		return false
 	}
-	k.Close()
+	client.Close()
 	return true
 }
 

@@ -36,7 +36,7 @@ type groupRequests struct {
 type requestStatus int
 
 const (
-	requestAnswered requestStatus = iota
+	requestCompleted requestStatus = iota
 	requestInFlight
 	requestFailed
 )
@@ -72,20 +72,23 @@ func (c *Channel) OnBrokerE2E(broker kgo.BrokerMetadata, key int16, e2e kgo.Brok
 
 // Sending records that kgo sends a group request to broker.
 func (c *Channel) Sending(broker kgo.BrokerMetadata, key kmsg.Key) {
-	to, moved := brokerAt(broker.NodeID, broker.Host, broker.Port), false
+	to := brokerAt(broker.NodeID, broker.Host, broker.Port)
+	moved := false
 	c.watched.update(func(g *groupRequests) {
 		g.hung = Broker{}
-		if moved = to != g.broker; moved {
+		moved = to != g.broker
+		if moved {
 			g.broker, g.movedAt = to, time.Now()
 		}
-		if g.status == requestAnswered {
+		if g.status == requestCompleted {
 			g.status, g.statusAt = requestInFlight, time.Now()
 		}
 	})
 	if moved {
 		c.found(to, nil)
 	}
-	awaitsAssignment := key == kmsg.SyncGroup || moved && key != kmsg.JoinGroup
+	firstHeartbeat := moved && key != kmsg.JoinGroup
+	awaitsAssignment := key == kmsg.SyncGroup || firstHeartbeat
 	if c.cfg.Leased && awaitsAssignment {
 		c.Coordinator(Urgent).Prepare()
 	}
@@ -99,9 +102,14 @@ func (c *Channel) Finished(resp kgox.GroupResponse) {
 		case resp.Failure != nil:
 			g.status, g.movedAt = requestFailed, now
 		case isCoordinatorError(resp.Refusal):
-			g.status, g.statusAt, g.movedAt = requestAnswered, now, now
+			g.status = requestCompleted
+			g.statusAt = now
+			g.movedAt = now
 		default:
-			g.status, g.statusAt, g.settled, working = requestAnswered, now, now, g.broker
+			g.status = requestCompleted
+			g.statusAt = now
+			g.settled = now
+			working = g.broker
 		}
 	})
 	if working != (Broker{}) { // a lookup may have reached a broker with old metadata
@@ -128,7 +136,8 @@ func (c *Channel) LastMove() (at time.Time) {
 
 // watch runs until the client is closed, which includes its LeaveGroup.
 func (c *Channel) watch() {
-	s, ticker := c.settings, time.NewTicker(c.period)
+	s := c.settings
+	ticker := time.NewTicker(c.period)
 	defer ticker.Stop()
 	var refreshed Broker // the coordinator at the last refresh, before kgo's first group request
 	for {
@@ -146,11 +155,14 @@ func (c *Channel) watch() {
 
 		// Hooks do not see a request that waits for a connection, so long silence counts too.
 		silent := time.Since(g.statusAt)
-		stuck := g.status == requestFailed || g.status == requestInFlight && silent >= c.period || silent >= max(s.Session/3, s.Heartbeat)+c.period
-		unheard := time.Since(co.heard)
-		doubtful := co.pending > 0 && min(time.Since(co.pendingSince), unheard) >= c.period || stuck && unheard >= s.Heartbeat+c.period
-		if doubtful && !co.lookedUp.IsZero() && time.Since(co.lookedUp) >= c.period/2 {
-			xsync.Signal(c.doubted)
+		overdue := g.status == requestInFlight && silent >= c.period
+		stuck := g.status == requestFailed || overdue || silent >= max(s.Session/3, s.Heartbeat)+c.period
+		sinceResponse := time.Since(co.responded)
+		channelWaits := co.pending > 0 && min(time.Since(co.pendingSince), sinceResponse) >= c.period
+		kgoWaits := stuck && sinceResponse >= s.Heartbeat+c.period
+		mayHaveMoved := channelWaits || kgoWaits
+		if mayHaveMoved && !co.lookedUp.IsZero() && time.Since(co.lookedUp) >= c.period/2 {
+			xsync.Signal(c.lookups)
 		}
 		switch {
 		case !stuck || co.broker == (Broker{}):
@@ -162,7 +174,7 @@ func (c *Channel) watch() {
 			if refreshed != co.broker && c.refreshBrokers() {
 				refreshed = co.broker
 			}
-		case g.status != requestAnswered || time.Since(co.since) < s.Session: // otherwise kgo is merely idle
+		case g.status != requestCompleted || time.Since(co.since) < s.Session: // otherwise kgo is merely idle
 			c.redirect(g.broker)
 		}
 	}

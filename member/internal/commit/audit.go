@@ -40,9 +40,11 @@ func (w *StrayWatch) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e2e kgo.Broker
 // the committer. That also restores the owner's token, so that the next owner does not reuse it. It checks
 // first, because a blind commit could give an old position to a recreated topic.
 func (c *Committer) audit(ctx context.Context, parts []Partition) error {
-	last, bypassed := c.cfg.Strays.last.Load(), c.cfg.Bypasses.recent()
+	last := c.cfg.Strays.last.Load()
+	bypassed := c.cfg.Bypasses.recent()
 	strayed := last != nil && time.Since(*last) <= strayLifetime
-	if !strayed && !bypassed || len(parts) == 0 {
+	mayBeOverwritten := strayed || bypassed
+	if !mayBeOverwritten || len(parts) == 0 {
 		return nil
 	}
 	var outdated []Partition
@@ -113,8 +115,8 @@ func (c *Committer) recommit(ctx context.Context, parts []Partition, due func(Of
 
 // eachStored calls f with each offset that the coordinator returns, while no commit is in flight.
 func (c *Committer) eachStored(ctx context.Context, parts []Partition, f func(Partition, request.Commit)) error {
-	c.turn.Lock()
-	defer c.turn.Unlock()
+	c.requestMu.Lock()
+	defer c.requestMu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, c.settings.Session/3)
 	defer cancel()
 	ctx, cancel = c.cancelable(ctx)

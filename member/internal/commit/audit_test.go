@@ -66,7 +66,9 @@ func TestAnAuditRestoresOnlyWhatAStrayOverwrote(t *testing.T) {
 			r.start()
 			time.Sleep(auditInterval)
 			got := r.stored(r.part)
-			if restored := got != before; got.Offset != c.want || restored != c.restored || restored && memberbytes.ReadOwner(got.Metadata) != token {
+			restored := got != before
+			lostToken := restored && memberbytes.ReadOwner(got.Metadata) != token
+			if got.Offset != c.want || restored != c.restored || lostToken {
 				t.Errorf("got %+v after %+v, want offset %d, and restored with the token %d: %t", got, before, c.want, token, c.restored)
 			}
 		})

@@ -35,7 +35,8 @@ type BypassWatch struct {
 func (w *BypassWatch) OnNewClient(client *kgo.Client) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.shared = w.client != nil; !w.shared {
+	w.shared = w.client != nil
+	if !w.shared {
 		w.client = client
 	}
 }
@@ -57,7 +58,8 @@ func (w *BypassWatch) record(memberID string) (warn bool) {
 		}
 	}
 	w.last = time.Now()
-	if warn = w.last.Sub(w.warned) >= bypassLifetime; warn {
+	warn = w.last.Sub(w.warned) >= bypassLifetime
+	if warn {
 		w.warned = w.last
 	}
 	return warn

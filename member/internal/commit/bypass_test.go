@@ -166,7 +166,8 @@ func TestOtherCommitsAreNotReportedAsBypasses(t *testing.T) {
 	} {
 		withBypassRig(t, name, func(t *testing.T, r *bypassRig) {
 			before := r.written.Load()
-			if commit(t, r); r.written.Load() == before {
+			commit(t, r)
+			if r.written.Load() == before {
 				t.Error("got no commit request, want at least one")
 			}
 			r.client.Close() // with uncommitted records
@@ -217,7 +218,8 @@ func TestTheFinalCommitRepairsABypassAfterAFailedCheck(t *testing.T) {
 		fault := r.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Err: kerr.GroupAuthorizationFailed, Count: -1})
 		time.AfterFunc(time.Second, func() { fault.Remove() })
 		r.final()
-		if time.Sleep(time.Second); r.stored(r.part).Offset != 3 {
+		time.Sleep(time.Second)
+		if r.stored(r.part).Offset != 3 {
 			t.Errorf("got offset %d, want 3", r.stored(r.part).Offset)
 		}
 	})

@@ -35,16 +35,16 @@ func (e *StaleTokenError) Error() string {
 
 // Exceed makes the partition's next Claim return more than token, unless commit metadata cannot hold that.
 func (c *Committer) Exceed(ctx context.Context, p Partition, token int64) {
-	if token >= memberbytes.MaxToken || !c.turn.LockContext(ctx) {
+	if token >= memberbytes.MaxToken || !c.requestMu.LockContext(ctx) {
 		return
 	}
-	defer c.turn.Unlock()
+	defer c.requestMu.Unlock()
 	if stored, known := c.owners[p]; known {
 		c.owners[p] = max(stored, token)
 	}
 }
 
-// A claim is a pending call of Claim. The turn guards its results.
+// A claim is a pending call of Claim. requestMu guards its results.
 type claim struct {
 	partition Partition
 	done      bool
@@ -74,13 +74,13 @@ func (c *Committer) claimOnce(ctx context.Context, p Partition) (token int64, er
 	c.mu.Lock()
 	c.claims = append(c.claims, own)
 	c.mu.Unlock()
-	if !c.turn.LockContext(ctx) {
+	if !c.requestMu.LockContext(ctx) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.claims = slices.DeleteFunc(c.claims, func(other *claim) bool { return other == own })
 		return 0, context.Cause(ctx)
 	}
-	defer c.turn.Unlock()
+	defer c.requestMu.Unlock()
 	if !own.done {
 		c.mu.Lock()
 		claims := c.claims
@@ -91,7 +91,7 @@ func (c *Committer) claimOnce(ctx context.Context, p Partition) (token int64, er
 	return own.token, own.err
 }
 
-// commitClaims completes the claims. The caller holds the turn.
+// commitClaims completes the claims. The caller holds requestMu.
 func (c *Committer) commitClaims(ctx context.Context, claims []*claim) {
 	ctx, cancel := context.WithTimeout(ctx, c.settings.Session)
 	defer cancel()
@@ -112,7 +112,8 @@ func (c *Committer) commitClaims(ctx context.Context, claims []*claim) {
 	}
 	offsets := make(map[Partition]kgo.EpochOffset)
 	for _, claim := range claims {
-		p, o := claim.partition, claim.partition.Offsets()
+		p := claim.partition
+		o := claim.partition.Offsets()
 		if o.Position.Offset < 0 {
 			o.Position = o.Committed
 		}
@@ -124,7 +125,8 @@ func (c *Committer) commitClaims(ctx context.Context, claims []*claim) {
 			claim.err = errors.New("the partition has no offset to commit")
 		default:
 			claim.token = nextOwnerToken(stored, generation, time.Now())
-			c.owners[p], offsets[p] = claim.token, o.Position
+			c.owners[p] = claim.token
+			offsets[p] = o.Position
 		}
 	}
 	if err == nil {
@@ -134,6 +136,7 @@ func (c *Committer) commitClaims(ctx context.Context, claims []*claim) {
 		})
 	}
 	for _, claim := range claims {
-		claim.done, claim.err = true, cmp.Or(claim.err, err)
+		claim.done = true
+		claim.err = cmp.Or(claim.err, err)
 	}
 }

@@ -142,7 +142,7 @@ func TestWaitingClaimsShareARequest(t *testing.T) {
 	withRig(t, "and survive its cancellation", func(t *testing.T, r *rig) {
 		r.part.moveTo(0)
 		r.other.moveTo(0)
-		r.turn.Lock() // as by a commit in flight
+		r.requestMu.Lock() // as by a commit in flight
 		var claims sync.WaitGroup
 		claims.Go(func() { r.claim(r.part) })
 		claims.Go(func() { r.claim(r.other) })
@@ -153,7 +153,7 @@ func TestWaitingClaimsShareARequest(t *testing.T) {
 			return nil, nil, true
 		})
 		synctest.Wait()
-		r.turn.Unlock()
+		r.requestMu.Unlock()
 		synctest.Wait()
 		r.Abort()
 		claims.Wait()
@@ -161,7 +161,7 @@ func TestWaitingClaimsShareARequest(t *testing.T) {
 	withRig(t, "except one that was canceled", func(t *testing.T, r *rig) {
 		r.part.moveTo(0)
 		r.other.moveTo(0)
-		r.turn.Lock()
+		r.requestMu.Lock()
 		var claims sync.WaitGroup
 		claims.Go(func() { r.claim(r.other) })
 		ctx, cancel := context.WithCancel(t.Context())
@@ -169,7 +169,7 @@ func TestWaitingClaimsShareARequest(t *testing.T) {
 		if _, err := r.Claim(ctx, r.part); !errors.Is(err, context.Canceled) {
 			t.Errorf("got %v, want context.Canceled", err)
 		}
-		r.turn.Unlock()
+		r.requestMu.Unlock()
 		claims.Wait()
 		r.wantStored(r.part, -1)
 	})

@@ -67,6 +67,13 @@ func (o Offsets) committable() bool { return !o.Released && !o.Unknown && !o.Del
 // A picker selects the offset to commit for a partition, if any.
 type picker func(Partition) (kgo.EpochOffset, bool)
 
+func picksAny(parts []Partition, pick picker) bool {
+	return slices.ContainsFunc(parts, func(p Partition) bool {
+		_, picked := pick(p)
+		return picked
+	})
+}
+
 // pending picks a position that is not committed yet.
 func pending(p Partition) (kgo.EpochOffset, bool) {
 	o := p.Offsets()
@@ -110,17 +117,17 @@ type Committer struct {
 	settings kgox.Settings
 	dirty    chan struct{} // capacity 1
 
-	// turn is held during each request.
-	turn   xsync.Mutex
-	terse  bool                // Note is not used; guarded by turn
-	owners map[Partition]int64 // the owner's token of each partition whose metadata was read; guarded by turn
+	// requestMu is held during each request.
+	requestMu xsync.Mutex
+	omitNote  bool                // Note is not used; guarded by requestMu
+	owners    map[Partition]int64 // the owner's token of each partition whose metadata was read; guarded by requestMu
 
 	mu      sync.Mutex
 	cancel  context.CancelFunc // of the last request
 	failure error              // of the last commit that was not canceled
 	synced  identity           // after the last classic rebalance
 	token   int64              // the highest known fencing token
-	claims  []*claim           // waiting for the turn
+	claims  []*claim           // waiting for requestMu
 }
 
 // New returns a committer.
@@ -138,7 +145,8 @@ func (c *Committer) Run(stop <-chan struct{}) {
 	// would cost time for every record.
 	ticker := time.NewTicker(max(c.cfg.Interval, minCheckInterval))
 	defer ticker.Stop()
-	failures, audited := 0, time.Now()
+	failures := 0
+	audited := time.Now()
 	var noted time.Time
 	var deferred deferrals
 	for {
@@ -154,7 +162,9 @@ func (c *Committer) Run(stop <-chan struct{}) {
 			continue // the owner notifies when the lease resumes
 		}
 
-		began, parts, deadline := time.Now(), c.cfg.Partitions(), c.cfg.Budget.Deadlines().Commit
+		began := time.Now()
+		parts := c.cfg.Partitions()
+		deadline := c.cfg.Budget.Deadlines().Commit
 		if began.Sub(audited) >= auditInterval {
 			if err := c.audit(deadline, parts); err != nil { // the next audit tries again
 				c.cfg.Logger.Debug("overwritten commits were not restored", "group", c.settings.Group, "err", err)
@@ -166,7 +176,7 @@ func (c *Committer) Run(stop <-chan struct{}) {
 			c.recommit(deadline, parts, func(o Offsets) bool { return o.NoteOutdated && o.Position == o.Committed })
 			noted = time.Now()
 		}
-		if !slices.ContainsFunc(parts, func(p Partition) bool { _, dirty := pending(p); return dirty }) {
+		if !picksAny(parts, pending) {
 			failures = 0
 			continue // the next handled record is committed at once
 		}
@@ -202,7 +212,7 @@ func (c *Committer) Run(stop <-chan struct{}) {
 // Final commits partitions before they are released. It retries until it succeeds, the member is out of
 // the group, or ctx is canceled, and returns the last error.
 func (c *Committer) Final(ctx context.Context, parts []Partition) error {
-	defer context.AfterFunc(ctx, c.Cancel)() // an earlier commit may hold the turn
+	defer context.AfterFunc(ctx, c.Cancel)() // an earlier commit may hold requestMu
 	for _, p := range parts {
 		p.SetUnknown(false) // a broker that did not know the topic may know it now
 	}
@@ -246,11 +256,11 @@ func (c *Committer) Cancel() {
 // Abort is like Cancel, and waits for the request to return.
 func (c *Committer) Abort() {
 	c.Cancel()
-	c.turn.Lock()
-	defer c.turn.Unlock()
+	c.requestMu.Lock()
+	defer c.requestMu.Unlock()
 }
 
-// cancelable returns a context that Cancel cancels. The caller holds the turn.
+// cancelable returns a context that Cancel cancels. The caller holds requestMu.
 func (c *Committer) cancelable(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	c.mu.Lock()
@@ -261,23 +271,24 @@ func (c *Committer) cancelable(ctx context.Context) (context.Context, context.Ca
 
 // commit commits the offsets that pick selects, and returns the first error.
 func (c *Committer) commit(ctx context.Context, parts []Partition, pick picker) error {
-	if !slices.ContainsFunc(parts, func(p Partition) bool { _, ok := pick(p); return ok }) {
+	if !picksAny(parts, pick) {
 		return nil // a revocation need not wait for the commit of other partitions
 	}
-	c.turn.Lock()
-	defer c.turn.Unlock()
+	c.requestMu.Lock()
+	defer c.requestMu.Unlock()
 	ctx, cancel := c.cancelable(ctx)
 	defer cancel()
 	return c.commitLocked(ctx, parts, pick)
 }
 
-// commitLocked is commit for a caller that holds the turn.
+// commitLocked is commit for a caller that holds requestMu.
 func (c *Committer) commitLocked(ctx context.Context, parts []Partition, pick picker) error {
 	offsets := make(map[Partition]kgo.EpochOffset)
 	var picked []Partition
 	for _, p := range parts {
 		if offset, ok := pick(p); ok {
-			offsets[p], picked = offset, append(picked, p)
+			offsets[p] = offset
+			picked = append(picked, p)
 		}
 	}
 	if len(picked) == 0 {
@@ -288,8 +299,9 @@ func (c *Committer) commitLocked(ctx context.Context, parts []Partition, pick pi
 	if err == nil {
 		err = c.send(ctx, picked, offsets)
 	}
-	if c.cfg.Note != nil && !c.terse && (errors.Is(err, kerr.OffsetMetadataTooLarge) || errors.Is(err, kerr.InvalidCommitOffsetSize)) {
-		c.terse = true
+	tooLarge := errors.Is(err, kerr.OffsetMetadataTooLarge) || errors.Is(err, kerr.InvalidCommitOffsetSize)
+	if c.cfg.Note != nil && !c.omitNote && tooLarge {
+		c.omitNote = true
 		c.cfg.Logger.Warn("the member no longer reports its load for AutoBalance; raise the broker's offset.metadata.max.bytes", "group", c.settings.Group, "err", err)
 		return c.commitLocked(ctx, parts, pick)
 	}

@@ -133,7 +133,8 @@ func TestRunCommitsAtMostOncePerInterval(t *testing.T) {
 			{position: 5, notify: true, want: 5},
 		} {
 			expired.Store(step.expired)
-			if r.part.moveTo(step.position); step.notify {
+			r.part.moveTo(step.position)
+			if step.notify {
 				r.Notify()
 			}
 			time.Sleep(step.wait)
@@ -169,7 +170,8 @@ func TestRunReportsAFailedCommitAndRetriesWithBackoff(t *testing.T) {
 			r.wantStored(r.part, offset)
 			time.Sleep(r.cfg.Interval)
 		}
-		if synctest.Wait(); !errors.Is(r.part.failure, kerr.GroupAuthorizationFailed) {
+		synctest.Wait()
+		if !errors.Is(r.part.failure, kerr.GroupAuthorizationFailed) {
 			t.Errorf("got the failure %v for the partition's health, want GROUP_AUTHORIZATION_FAILED", r.part.failure)
 		}
 	})

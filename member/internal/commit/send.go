@@ -57,7 +57,7 @@ func (c *Committer) identity() (identity, error) {
 }
 
 // send commits offsets in as many requests as their size needs, and returns the first error. The caller holds
-// the turn.
+// requestMu.
 func (c *Committer) send(ctx context.Context, parts []Partition, offsets map[Partition]kgo.EpochOffset) error {
 	parts, first := c.withoutRecreated(parts)
 	slices.SortFunc(parts, func(a, b Partition) int { return a.ID().Compare(b.ID()) })
@@ -78,13 +78,15 @@ func (c *Committer) send(ctx context.Context, parts []Partition, offsets map[Par
 		if err != nil {
 			return err
 		}
-		if err = applyResponse(parts[:n], offsets, req, resp); c.isOutdated(as, err) {
+		err = applyResponse(parts[:n], offsets, req, resp)
+		if c.isOutdated(as, err) {
 			return fmt.Errorf("%w: %s", errRebalancing, err.Error()) // the code alone would mean an eviction
 		}
 		if c.cfg.Classic && request.IsOutOfGroup(err) {
 			c.client.ForceRebalance() // so that the member learns of its eviction before the next heartbeat
 		}
-		first, parts = cmp.Or(first, err), parts[n:]
+		first = cmp.Or(first, err)
+		parts = parts[n:]
 	}
 	return first
 }
@@ -94,7 +96,8 @@ func (c *Committer) send(ctx context.Context, parts []Partition, offsets map[Par
 func (c *Committer) withoutRecreated(parts []Partition) (_ []Partition, first error) {
 	latest := make(map[string][16]byte)
 	return slices.DeleteFunc(slices.Clone(parts), func(p Partition) bool {
-		id, own := p.ID(), p.Offsets().TopicID
+		id := p.ID()
+		own := p.Offsets().TopicID
 		now, known := latest[id.Topic]
 		if !known {
 			now = c.cfg.Channel.CachedTopicID(id.Topic)
@@ -112,11 +115,18 @@ func (c *Committer) withoutRecreated(parts []Partition) (_ []Partition, first er
 // newRequest returns the commit of the first n of the sorted partitions.
 func (c *Committer) newRequest(as identity, parts []Partition, offsets map[Partition]kgo.EpochOffset) (_ *kmsg.OffsetCommitRequest, n int) {
 	req := kmsg.NewPtrOffsetCommitRequest()
-	req.Group, req.MemberID, req.Generation, req.InstanceID = c.settings.Group, as.member, as.generation, c.settings.InstanceID()
-	prefix, cluster, size := c.metadataPrefix(as), kgox.ClusterID(c.client), 0
+	req.Group = c.settings.Group
+	req.MemberID = as.member
+	req.Generation = as.generation
+	req.InstanceID = c.settings.InstanceID()
+	prefix := c.metadataPrefix(as)
+	cluster := kgox.ClusterID(c.client)
+	size := 0
 	for _, p := range parts {
-		id, metadata := p.ID(), prefix+c.notes(p, cluster, offsets[p].Offset)
-		if size += len(req.Group) + len(id.Topic) + len(metadata) + recordOverhead; n > 0 && size > maxCommitBytes {
+		id := p.ID()
+		metadata := prefix + c.notes(p, cluster, offsets[p].Offset)
+		size += len(req.Group) + len(id.Topic) + len(metadata) + recordOverhead
+		if n > 0 && size > maxCommitBytes {
 			break
 		}
 		if n == 0 || parts[n-1].ID().Topic != id.Topic {
@@ -125,9 +135,13 @@ func (c *Committer) newRequest(as identity, parts []Partition, offsets map[Parti
 			req.Topics = append(req.Topics, topic)
 		}
 		partition := kmsg.NewOffsetCommitRequestTopicPartition()
-		partition.Partition, partition.Offset, partition.LeaderEpoch, partition.Metadata = id.Partition, offsets[p].Offset, offsets[p].Epoch, &metadata
+		partition.Partition = id.Partition
+		partition.Offset = offsets[p].Offset
+		partition.LeaderEpoch = offsets[p].Epoch
+		partition.Metadata = &metadata
 		topic := &req.Topics[len(req.Topics)-1]
-		topic.TopicID, topic.Partitions = cmp.Or(topic.TopicID, p.Offsets().TopicID), append(topic.Partitions, partition)
+		topic.TopicID = cmp.Or(topic.TopicID, p.Offsets().TopicID)
+		topic.Partitions = append(topic.Partitions, partition)
 		n++
 	}
 	c.cfg.Annotate(req)
@@ -155,7 +169,8 @@ func (d *deferrals) next(err error, limit time.Duration) (wait time.Duration, ok
 	if d.count == 0 {
 		d.since = time.Now()
 	}
-	if d.count++; !errors.Is(err, errRebalancing) || time.Since(d.since) >= limit {
+	d.count++
+	if !errors.Is(err, errRebalancing) || time.Since(d.since) >= limit {
 		d.count = 0
 		return 0, false
 	}

@@ -91,7 +91,8 @@ func TestACommitThatCrossesARebalanceIsRepeatedWithoutAFailure(t *testing.T) {
 				return nil
 			})
 			r.commitAt(5)
-			if r.wantStored(r.part, c.want); (len(r.failures) > 0) != (c.want < 0) {
+			r.wantStored(r.part, c.want)
+			if (len(r.failures) > 0) != (c.want < 0) {
 				t.Errorf("got %d CommitFailed events, want one only if the commit is not repeated", len(r.failures))
 			}
 		})
@@ -111,7 +112,9 @@ func TestAnUnsyncedGenerationCommitsOnlyUnderALease(t *testing.T) {
 		"under a new ID":     {func(r *rig) identity { return identity{"previous", r.generation - 1} }, true, 0},
 	} {
 		withRig(t, name, func(t *testing.T, r *rig) {
-			r.cfg.Classic, r.cfg.Leased, r.synced = true, func() bool { return c.leased }, c.synced(r)
+			r.cfg.Classic = true
+			r.cfg.Leased = func() bool { return c.leased }
+			r.synced = c.synced(r)
 			commits := r.countCommits(accept)
 			r.part.moveTo(5)
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)

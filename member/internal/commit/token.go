@@ -36,7 +36,8 @@ func (c *Committer) Synced() {
 	member, generation := c.client.GroupMetadata()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.synced, c.token = identity{member, generation}, max(c.token, int64(generation))
+	c.synced = identity{member, generation}
+	c.token = max(c.token, int64(generation))
 }
 
 // metadataPrefix returns the metadata that all partitions of a commit share.
@@ -51,23 +52,26 @@ func (c *Committer) metadataPrefix(as identity) string {
 }
 
 // notes returns the rest of a partition's metadata: the token of Claim, also of an earlier owner, the notes
-// about the offset, and the result of Config.Note. The caller holds the turn.
+// about the offset, and the result of Config.Note. The caller holds requestMu.
 func (c *Committer) notes(p Partition, cluster string, offset int64) (notes string) {
 	o := p.Offsets()
 	if token := c.owners[p]; token > 0 {
 		notes = memberbytes.OwnerNote + strconv.FormatInt(token, 10) + o.Passed.Note(offset) // only Start needs the range
 	}
 	notes += memberbytes.TopicOffset{Cluster: cluster, TopicID: o.TopicID, Offset: offset}.Note()
-	if c.cfg.Note != nil && !c.terse {
+	if c.cfg.Note != nil && !c.omitNote {
 		notes += c.cfg.Note(p)
 	}
 	return notes
 }
 
 // readTokens reads the stored tokens of partitions before their first commit overwrites them. If the
-// coordinator rejects the request, the commit proceeds. The caller holds the turn.
+// coordinator rejects the request, the commit proceeds. The caller holds requestMu.
 func (c *Committer) readTokens(ctx context.Context, parts []Partition) error {
-	unread := slices.DeleteFunc(slices.Clone(parts), func(p Partition) bool { _, read := c.owners[p]; return read })
+	unread := slices.DeleteFunc(slices.Clone(parts), func(p Partition) bool {
+		_, read := c.owners[p]
+		return read
+	})
 	if len(unread) == 0 {
 		return nil
 	}
@@ -107,12 +111,12 @@ func (c *Committer) StoreToken(t *leadership.Term, owned func() (int32, []assign
 	ctx := t.Context()
 	c.raiseToken(tokenBound(t))
 	for end := time.Now().Add(2 * c.settings.Session); ctx.Err() == nil && time.Now().Before(end); {
-		if !c.turn.TryLock() {
+		if !c.requestMu.TryLock() {
 			blocked()
-			c.turn.Lock()
+			c.requestMu.Lock()
 		}
 		stored, final := c.rewriteMetadata(t, owned)
-		c.turn.Unlock()
+		c.requestMu.Unlock()
 		if stored {
 			return nil
 		}
@@ -140,7 +144,7 @@ func tokenBound(t *leadership.Term) int64 {
 
 // rewriteMetadata recommits one stored offset with the token of t. kgo may not have assigned the
 // partitions yet, so it uses the plan, and the plan's generation proves that they are still owned. final
-// means that a retry is pointless. The caller holds the turn.
+// means that a retry is pointless. The caller holds requestMu.
 func (c *Committer) rewriteMetadata(t *leadership.Term, owned func() (int32, []assign.TopicPartitions)) (stored, final bool) {
 	ctx, cancel := context.WithTimeout(t.Context(), c.settings.Session/3)
 	defer cancel()
@@ -166,14 +170,21 @@ func (c *Committer) rewriteMetadata(t *leadership.Term, owned func() (int32, []a
 		return false, true
 	}
 
-	commit, member := commits[i], t.Info().Member
+	commit := commits[i]
+	member := t.Info().Member
 	partition := kmsg.NewOffsetCommitRequestTopicPartition()
-	partition.Partition, partition.Offset, partition.LeaderEpoch = commit.Partition, commit.Offset, commit.Epoch
+	partition.Partition = commit.Partition
+	partition.Offset = commit.Offset
+	partition.LeaderEpoch = commit.Epoch
 	partition.Metadata = new(memberbytes.RestoreNotes(member, commit.Metadata, tokenBound(t)))
 	topic := kmsg.NewOffsetCommitRequestTopic()
-	topic.Topic, topic.Partitions = commit.Topic, append(topic.Partitions, partition)
+	topic.Topic = commit.Topic
+	topic.Partitions = append(topic.Partitions, partition)
 	req := kmsg.NewPtrOffsetCommitRequest()
-	req.Group, req.Generation, req.MemberID, req.InstanceID = c.settings.Group, generation, member, c.settings.InstanceID()
+	req.Group = c.settings.Group
+	req.Generation = generation
+	req.MemberID = member
+	req.InstanceID = c.settings.InstanceID()
 	req.Topics = append(req.Topics, topic)
 
 	resp, err := req.RequestWith(ctx, c.cfg.Channel.Coordinator(channel.Normal))
@@ -185,8 +196,8 @@ func (c *Committer) rewriteMetadata(t *leadership.Term, owned func() (int32, []a
 
 // recommitOne recommits the offset of one partition with the highest token, and reports whether it did.
 func (c *Committer) recommitOne(ctx context.Context) (done bool) {
-	c.turn.Lock()
-	defer c.turn.Unlock()
+	c.requestMu.Lock()
+	defer c.requestMu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, c.settings.Session)
 	defer cancel()
 	ctx, cancel = c.cancelable(ctx)

@@ -167,13 +167,13 @@ func TestATokenThatCannotBeStoredYetIsStoredDuringItsTerm(t *testing.T) {
 func TestStoreTokenWaitsForACommitInFlight(t *testing.T) {
 	withRig(t, "and says so", func(t *testing.T, r *rig) {
 		r.commitAt(1)
-		r.turn.Lock()
+		r.requestMu.Lock()
 		blocked := make(chan struct{})
 		go r.StoreToken(r.term(50), r.plan(0), func() { close(blocked) })
 		<-blocked
 		synctest.Wait()
 		r.overwrite(r.part, 2, fmt.Sprint(r.member, memberbytes.FenceNote, r.generation))
-		r.turn.Unlock()
+		r.requestMu.Unlock()
 		r.wantBound(r.part, 2, 51)
 	})
 }

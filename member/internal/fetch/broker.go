@@ -28,7 +28,7 @@ type broker struct {
 	failed    time.Time          // the last fetch; zero if it succeeded or was canceled
 	validated time.Time          // kgo's last truncation check, which precedes a partition's first fetch
 	probed    time.Time          // for a dropped connection
-	refused   blocked.Setback    // a new connection, since the last successful fetch
+	refused   blocked.TimedError // a new connection, since the last successful fetch
 
 	// A rewind cancels the dials and fetches of all brokers, so a broker that needs longer than rewindInterval
 	// would never deliver. Each may therefore hold back the next rewind until it has completed a fetch.
@@ -49,7 +49,7 @@ func (b *broker) isFetching() bool { return !b.sent.IsZero() }
 // has canceled it.
 func (b *broker) dialed(now time.Time, took time.Duration, err error) {
 	if err := kgox.ExplainRefusal(err); kgox.IsRefusal(err) {
-		b.refused = blocked.Setback{Err: err, At: now}
+		b.refused = blocked.TimedError{Err: err, At: now}
 	}
 	switch {
 	case err == nil:
@@ -88,7 +88,7 @@ func (b *broker) fetchFailed(now time.Time, took time.Duration) {
 }
 
 func (b *broker) fetchSucceeded(now time.Time, took, maxWait time.Duration) {
-	b.refused = blocked.Setback{}
+	b.refused = blocked.TimedError{}
 	b.sent = time.Time{}
 	if b.hold.responded {
 		return

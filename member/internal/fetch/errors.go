@@ -100,16 +100,16 @@ func (f *errorLog) Err(tp kgox.TopicPartition) error {
 }
 
 // Last returns the partition's last error since it received records.
-func (f *errorLog) Last(tp kgox.TopicPartition) blocked.Setback {
+func (f *errorLog) Last(tp kgox.TopicPartition) blocked.TimedError {
 	if !f.any.Load() {
-		return blocked.Setback{}
+		return blocked.TimedError{}
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if t := f.errors[tp]; t != nil {
-		return blocked.Setback{Err: t.err, At: t.last}
+		return blocked.TimedError{Err: t.err, At: t.last}
 	}
-	return blocked.Setback{}
+	return blocked.TimedError{}
 }
 
 // Topics returns the topic of each partition with an error.

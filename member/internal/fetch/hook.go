@@ -29,8 +29,8 @@ type Hook struct {
 
 	mu        sync.Mutex
 	brokers   map[int32]*broker
-	failure   blocked.Setback // the last fetch without a response, which kgo retries without reporting it
-	saturated time.Time       // when a response last took much of maxBytes
+	failure   blocked.TimedError // the last fetch without a response, which kgo retries without reporting it
+	saturated time.Time          // when a response last took much of maxBytes
 }
 
 // Defaults returns the options to put before the user's.
@@ -108,7 +108,7 @@ func (h *Hook) fetchEnded(node int32, e2e kgo.BrokerE2E) {
 			b.fetchCanceled()
 		case err != nil:
 			b.fetchFailed(now, e2e.DurationE2E())
-			h.failure = blocked.Setback{Err: fmt.Errorf("broker %d: %w", node, err), At: now}
+			h.failure = blocked.TimedError{Err: fmt.Errorf("broker %d: %w", node, err), At: now}
 		default:
 			b.fetchSucceeded(now, e2e.DurationE2E(), h.maxWait)
 			if e2e.BytesRead >= int(h.maxBytes)/2 {
@@ -126,13 +126,13 @@ func (h *Hook) facts() blocked.Facts {
 }
 
 // refusal returns the last connection that a broker refused, unless a fetch has succeeded since.
-func (h *Hook) refusal(node int32) blocked.Setback {
+func (h *Hook) refusal(node int32) blocked.TimedError {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if b := h.brokers[node]; b != nil {
 		return b.refused
 	}
-	return blocked.Setback{}
+	return blocked.TimedError{}
 }
 
 // snapshot returns a copy of each broker's state.

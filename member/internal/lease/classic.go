@@ -44,7 +44,8 @@ func (c Classic) Confirm(ctx context.Context, member string) (sent time.Time, re
 	for attempt := 1; ; attempt++ {
 		// A coordinator that rejects the probe is not loading.
 		loaded, _, err := request.ProbeGroup(ctx, c.Route)
-		if loaded == (channel.Broker{}) || err != nil && !request.IsFatal(err) {
+		mayBeLoading := err != nil && !request.IsFatal(err)
+		if loaded == (channel.Broker{}) || mayBeLoading {
 			return sent, err
 		}
 		var to sender = func(ctx context.Context, req kmsg.Request) (channel.Response, error) {
@@ -53,7 +54,8 @@ func (c Classic) Confirm(ctx context.Context, member string) (sent time.Time, re
 		if attempt < attempts { // a server that never checks generations must not block the member
 			to = c.proving(to)
 		}
-		if sent, result = c.send(ctx, member, to); isConclusive(result) || attempt == attempts || ctx.Err() != nil {
+		sent, result = c.send(ctx, member, to)
+		if isConclusive(result) || attempt == attempts || ctx.Err() != nil {
 			return sent, result
 		}
 	}
@@ -62,7 +64,8 @@ func (c Classic) Confirm(ctx context.Context, member string) (sent time.Time, re
 // ConfirmSynced is Confirm for a member whose SyncGroup has succeeded less than a rebalance timeout ago. Such
 // a member cannot have missed a rebalance, so it need not wait for a load before its heartbeat.
 func (c Classic) ConfirmSynced(ctx context.Context, member string) (sent time.Time, result error) {
-	if sent, result = c.send(ctx, member, c.proving(c.Route.Send)); isConclusive(result) || ctx.Err() != nil {
+	sent, result = c.send(ctx, member, c.proving(c.Route.Send))
+	if isConclusive(result) || ctx.Err() != nil {
 		return sent, result
 	}
 	return c.Confirm(ctx, member)
@@ -70,7 +73,8 @@ func (c Classic) ConfirmSynced(ctx context.Context, member string) (sent time.Ti
 
 func isConclusive(result error) bool {
 	code, responded := errors.AsType[*kerr.Error](result)
-	return Accepted(result) || errors.Is(result, ErrLost) || responded && code != kerr.NotCoordinator && code != kerr.CoordinatorLoadInProgress
+	fromCoordinator := responded && code != kerr.NotCoordinator && code != kerr.CoordinatorLoadInProgress
+	return Accepted(result) || errors.Is(result, ErrLost) || fromCoordinator
 }
 
 type sender func(context.Context, kmsg.Request) (channel.Response, error)
@@ -81,7 +85,10 @@ func (c Classic) send(ctx context.Context, member string, to sender) (sent time.
 		return sent, ErrLost // the client has rejoined under another ID
 	}
 	req := kmsg.NewPtrHeartbeatRequest()
-	req.Group, req.MemberID, req.Generation, req.InstanceID = c.Settings.Group, id, generation, c.Settings.InstanceID()
+	req.Group = c.Settings.Group
+	req.MemberID = id
+	req.Generation = generation
+	req.InstanceID = c.Settings.InstanceID()
 	resp, err := to(ctx, req)
 	if err != nil {
 		return sent, err

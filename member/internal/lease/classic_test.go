@@ -32,11 +32,14 @@ func scriptedClassic(t *testing.T, responses, proofs []*kerr.Error) Classic {
 	})
 	cluster.ControlKey(int16(kmsg.Heartbeat), func(request kmsg.Request) (kmsg.Response, error, bool) {
 		cluster.KeepControl()
-		req, resp, script := request.(*kmsg.HeartbeatRequest), request.ResponseKind().(*kmsg.HeartbeatResponse), &responses
+		req := request.(*kmsg.HeartbeatRequest)
+		resp := request.ResponseKind().(*kmsg.HeartbeatResponse)
+		script := &responses
 		if req.Generation == math.MaxInt32 {
 			script = &proofs
 		}
-		if req.Group != "g" || req.MemberID != "m" || req.InstanceID == nil || script == &responses && req.Generation != 7 || len(*script) == 0 {
+		wrongGeneration := script == &responses && req.Generation != 7
+		if req.Group != "g" || req.MemberID != "m" || req.InstanceID == nil || wrongGeneration || len(*script) == 0 {
 			t.Errorf("got the heartbeat %+v, want only those of the script", req)
 			return resp, nil, true
 		}
@@ -61,7 +64,9 @@ func scriptedClassic(t *testing.T, responses, proofs []*kerr.Error) Classic {
 
 func TestConfirmTrustsOnlyACoordinatorThatHasLoadedTheGroup(t *testing.T) {
 	type codes = []*kerr.Error
-	ok, known, unknown := codes{nil}, codes{kerr.IllegalGeneration}, kerr.UnknownMemberID
+	ok := codes{nil}
+	known := codes{kerr.IllegalGeneration}
+	unknown := kerr.UnknownMemberID
 	for name, c := range map[string]struct {
 		responses, proofs codes
 		want              error

@@ -41,7 +41,9 @@ func (c *Consumer) Succeeded(sent time.Time) (result error) {
 	if c.failed || c.revoking || sent.Before(c.revoked) {
 		result = ErrRebalancing
 	}
-	c.sent, c.result, c.failed = sent, result, false
+	c.sent = sent
+	c.result = result
+	c.failed = false
 	return result
 }
 

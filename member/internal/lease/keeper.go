@@ -73,7 +73,8 @@ func (k *Keeper) Admit(a Admission) {
 	defer xsync.Signal(k.changed)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.settings, k.rebalanced = a.Settings, time.Time{}
+	k.settings = a.Settings
+	k.rebalanced = time.Time{}
 	if a.Sent.After(k.stable) {
 		k.stable = a.Sent
 	}
@@ -82,7 +83,9 @@ func (k *Keeper) Admit(a Admission) {
 	}
 	switch {
 	case k.lease == nil:
-		if k.lease, k.suspended = New(a.Settings, a.Sent), nil; a.Classic {
+		k.lease = New(a.Settings, a.Sent)
+		k.suspended = nil
+		if a.Classic {
 			k.suspended = ErrUnconfirmed
 		}
 	case a.Classic:
@@ -116,7 +119,8 @@ func (k *Keeper) Reset() {
 func (k *Keeper) SetSession(session time.Duration) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.settings.Session = session; k.lease != nil {
+	k.settings.Session = session
+	if k.lease != nil {
 		k.lease.setSession(session)
 	}
 }
@@ -155,7 +159,8 @@ func (k *Keeper) Run(ctx context.Context, s kgox.Settings) {
 			case l != tried && suspended == ErrUnconfirmed:
 				wait = 0 // handlers are waiting
 			case suspended == nil:
-				if wait = min(wait, l.Left(time.Now())); l != tried || l.from().After(renewed) { // a failure is not repeated at once
+				wait = min(wait, l.Left(time.Now()))
+				if l != tried || l.from().After(renewed) { // a failure is not repeated at once
 					wait = min(wait, l.RenewIn(time.Now()))
 				}
 			}
@@ -165,7 +170,9 @@ func (k *Keeper) Run(ctx context.Context, s kgox.Settings) {
 		case <-ctx.Done():
 		case <-k.changed:
 		case <-due:
-			waiting, tried, renewed = time.Time{}, l, l.from()
+			waiting = time.Time{}
+			tried = l
+			renewed = l.from()
 			k.heartbeat(ctx, l, suspended != nil, 2*s.Session) // a handshake and three requests, of up to half a session each
 		}
 	}
@@ -226,7 +233,8 @@ func (k *Keeper) limitAfterRebalance(wait time.Duration) time.Duration {
 func (k *Keeper) Suspend(l *Lease, cause error) {
 	k.mu.Lock()
 	first := k.lease == l && k.suspended == nil
-	if first || k.lease == l && errors.Is(cause, ErrLost) { // a loss says more than an expiry
+	lost := k.lease == l && errors.Is(cause, ErrLost) // a loss says more than an expiry
+	if first || lost {
 		k.suspended = cause
 	}
 	k.mu.Unlock()
@@ -240,7 +248,8 @@ func (k *Keeper) resume(l *Lease, sent time.Time, result error) {
 	k.mu.Lock()
 	first := k.suspended == ErrUnconfirmed
 	// A rebalance in progress may complete without a member whose lease had ended.
-	if k.lease != l || k.suspended == nil || errors.Is(k.suspended, ErrReadmitted) || result != nil && !first {
+	mayMissRebalance := result != nil && !first
+	if k.lease != l || k.suspended == nil || errors.Is(k.suspended, ErrReadmitted) || mayMissRebalance {
 		k.mu.Unlock()
 		return
 	}

@@ -56,7 +56,9 @@ func TestKeepEndsBeforeTheCoordinatorCanEvictTheMember(t *testing.T) {
 		ms      = time.Millisecond
 		forever = 10 * time.Minute // the test then cancels with closed
 	)
-	ok, rebalancing, unreachable := always(nil), always(ErrRebalancing), always(errors.New("dial: refused"))
+	ok := always(nil)
+	rebalancing := always(ErrRebalancing)
+	unreachable := always(errors.New("dial: refused"))
 	closed := errors.New("closed")
 	for name, c := range map[string]struct {
 		rebalance time.Duration
@@ -292,7 +294,8 @@ func TestTheRebalanceTimeoutCountsFromTheLastStableState(t *testing.T) {
 				k.Admit(a)
 				l, _ := k.Current()
 				k.resume(l, began.Add(time.Second), c.result)
-				if time.Sleep(c.synced); c.synced > 0 {
+				time.Sleep(c.synced)
+				if c.synced > 0 {
 					a.Sent = time.Now()
 					k.Admit(a)
 				}
@@ -340,7 +343,8 @@ func TestWhenHeartbeatsAreSentAndWhichNeedProof(t *testing.T) {
 					return time.Now(), c.results(ctx, 0)
 				}, func(error) {}, func(bool) {})
 				c.admission.Settings, c.admission.Sent = cmp.Or(c.admission.Settings, tenSeconds), began
-				if k.Admit(c.admission); c.again > 0 {
+				k.Admit(c.admission)
+				if c.again > 0 {
 					time.AfterFunc(c.again, func() { k.Admit(c.admission) })
 				}
 				ctx, cancel := context.WithTimeout(t.Context(), 2500*time.Millisecond)

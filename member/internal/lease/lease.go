@@ -160,7 +160,8 @@ func (l *Lease) synced(sent time.Time) {
 func (l *Lease) restart(sent time.Time, result error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.acknowledged, l.ended = sent, nil
+	l.acknowledged = sent
+	l.ended = nil
 	if result == nil {
 		l.stable = sent
 	}

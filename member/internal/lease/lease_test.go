@@ -117,13 +117,13 @@ func TestATrailExtendsOnlyALeaseThatNeverExpired(t *testing.T) {
 		"another identity": {[][2]time.Duration{{2 * s, 8 * s}}, "previous", 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			var trail Trail
+			var recent RecentHeartbeats
 			confirmed := time.Now()
 			for _, b := range c.beats {
 				time.Sleep(time.Until(confirmed.Add(b[1])))
-				trail.Add(c.member, confirmed.Add(b[0]))
+				recent.Add(c.member, confirmed.Add(b[0]))
 			}
-			if got := trail.Extend(tenSeconds, "m", confirmed).Sub(confirmed); got != c.want {
+			if got := recent.Extend(tenSeconds, "m", confirmed).Sub(confirmed); got != c.want {
 				t.Errorf("%s: the lease counts from %s, want %s", name, got, c.want)
 			}
 		})
@@ -143,7 +143,8 @@ func TestAClockStepIsNotBlamedOnTheCoordinator(t *testing.T) {
 	} {
 		now := time.Now()
 		got := New(tenSeconds, now).Err(clocktest.Step(t, now.Add(c.passed), c.step))
-		if got != c.want || got != nil && !errors.Is(got, ErrExpired) {
+		wrongKind := got != nil && !errors.Is(got, ErrExpired)
+		if got != c.want || wrongKind {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}

@@ -64,7 +64,8 @@ func (c *Config) Lookup(name string) *Topic {
 		first, _, _ := strings.Cut(strings.TrimPrefix(ending, "-"), "-")
 		millis, _ := strconv.ParseInt(first, 10, 64) // 0 if there is no number
 		delay := time.Duration(millis) * time.Millisecond
-		if delay == 0 || c.Suffix != "" && !slices.Contains(c.Delays, delay) { // it may be Spring Kafka's index
+		mayBeSpringIndex := c.Suffix != "" && !slices.Contains(c.Delays, delay)
+		if delay == 0 || mayBeSpringIndex {
 			delay = max(delay, slices.Max(c.Delays))
 		}
 		return &Topic{name, source, c.Group, ending, min(delay, maxDelay)}
@@ -139,7 +140,8 @@ func (c *Config) Check() (errs []error) {
 		return invalid("Config.RetryDelays cannot be used with kgo.ConsumeRegex, because each topic needs its own retry topics: list the topics in Config.Topics")
 	}
 	for _, t := range c.all() {
-		if len(t.Name) > maxTopicName || validTopicName.MatchString(t.Source) && !validTopicName.MatchString(t.Name) {
+		invalidSuffix := validTopicName.MatchString(t.Source) && !validTopicName.MatchString(t.Name)
+		if len(t.Name) > maxTopicName || invalidSuffix {
 			return invalid("invalid retry topic name %q: set Config.RetrySuffix so that the name has only letters, digits, '.', '_' and '-', and at most %d characters", t.Name, maxTopicName)
 		}
 		if t.Name == c.DeadLetterTopic || t.Name == c.ReplayTopic {

@@ -43,7 +43,10 @@ func TestSubscription(t *testing.T) {
 
 // Spring Kafka's names may have an index, or nothing, in place of the delay. No record there may be due early.
 func TestTheDelayOfATopic(t *testing.T) {
-	own, spring, long, none := twoDelays(), twoDelays(), twoDelays(), twoDelays()
+	own := twoDelays()
+	spring := twoDelays()
+	long := twoDelays()
+	none := twoDelays()
 	long.Suffix, long.Delays = "-retry", []time.Duration{2 * day}
 	spring.Suffix, none.Delays = "-retry", nil
 	for _, c := range []struct {
@@ -103,7 +106,9 @@ func TestCheck(t *testing.T) {
 	} {
 		cfg := twoDelays()
 		c.change(cfg)
-		if errs := cfg.Check(); len(errs) == 0 != (c.want == "") || len(errs) > 0 && !strings.Contains(errs[0].Error(), c.want) {
+		errs := cfg.Check()
+		wrongText := len(errs) > 0 && !strings.Contains(errs[0].Error(), c.want)
+		if len(errs) == 0 != (c.want == "") || wrongText {
 			t.Errorf("%s: got %v, want %q", name, errs, c.want)
 		}
 	}

@@ -30,7 +30,9 @@ func replayOf(to string) memberbytes.Replay {
 // retried returns r as it is consumed from offset 7 of a retry topic's partition.
 func retried(r *kgo.Record, in *Topic, partition int32) *kgo.Record {
 	r = retryRecord(r, *in, "bad")
-	r.Partition, r.Offset, r.Timestamp = partition, 7, time.Now()
+	r.Partition = partition
+	r.Offset = 7
+	r.Timestamp = time.Now()
 	in.Restore(&kgo.FetchPartition{Records: []*kgo.Record{r}}, new(Arrivals))
 	return r
 }
@@ -128,7 +130,8 @@ func TestTheWaitOfARecord(t *testing.T) {
 			if c.logAppendTime {
 				r.Attrs = kgo.NewRecordAttrs(kgo.RecordAttrsOpts{TimestampType: 1})
 			}
-			if topic.Restore(&kgo.FetchPartition{Records: []*kgo.Record{r}}, new(Arrivals)); topic.Until(r, now) != c.want {
+			topic.Restore(&kgo.FetchPartition{Records: []*kgo.Record{r}}, new(Arrivals))
+			if topic.Until(r, now) != c.want {
 				t.Errorf("%s: got %s, want %s", name, topic.Until(r, now), c.want)
 			}
 		}

@@ -116,7 +116,8 @@ func Origin(record *kgo.Record) (topic string, partition int32, offset int64) {
 	}
 	replay, ok := memberbytes.ReadReplay(record.Headers)
 	restored := record.Partition < 0 && record.Topic == replay.Topic
-	if !ok || !restored && record.Topic != replay.To || replay.Partition < 0 || replay.Offset < 0 {
+	replayed := restored || record.Topic == replay.To
+	if !ok || !replayed || replay.Partition < 0 || replay.Offset < 0 {
 		return record.Topic, record.Partition, record.Offset
 	}
 	return replay.Topic, replay.Partition, replay.Offset

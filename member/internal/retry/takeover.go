@@ -53,7 +53,8 @@ func (w *Writer) committedBy(ctx context.Context, group, topic string, numbers [
 	ctx, cancel := context.WithTimeout(ctx, w.settings.Session)
 	defer cancel()
 	req := kmsg.NewPtrOffsetFetchRequest()
-	req.Group, req.Topics = group, []kmsg.OffsetFetchRequestTopic{{Topic: topic, Partitions: numbers}}
+	req.Group = group
+	req.Topics = []kmsg.OffsetFetchRequestTopic{{Topic: topic, Partitions: numbers}}
 	resp, err := req.RequestWith(ctx, w.client)
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)

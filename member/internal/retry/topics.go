@@ -42,7 +42,8 @@ func (e noSourceError) Unwrap() error { return e.error }
 func (w *Writer) maintainTopics(ctx context.Context) {
 	var usable map[string][16]byte
 	var last lastCheck
-	listed, attempt := false, 0
+	listed := false
+	attempt := 0
 	for {
 		listed = listed || w.consumeFormerTopics(ctx)
 		found, err := w.checkTopics(ctx, &last)
@@ -57,9 +58,12 @@ func (w *Writer) maintainTopics(ctx context.Context) {
 		if err != nil || found.pending || !listed {
 			attempt++
 			pause = xsync.Backoff(attempt)
-		} else if attempt = 0; !maps.Equal(usable, found.usable) {
-			usable = found.usable
-			w.client.ForceMetadataRefresh() // or the member would consume new topics minutes later
+		} else {
+			attempt = 0
+			if !maps.Equal(usable, found.usable) {
+				usable = found.usable
+				w.client.ForceMetadataRefresh() // or the member would consume new topics minutes later
+			}
 		}
 		if !xsync.Sleep(ctx, min(pause, topicInterval)) { // limits the rate of rechecks
 			return

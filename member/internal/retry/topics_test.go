@@ -56,7 +56,8 @@ func TestRetryTopicsAreAsDurableAsTheirSource(t *testing.T) {
 			}
 			got := make(configs)
 			for name := range c.want {
-				if got[name] = ""; created.Configs[name] != nil {
+				got[name] = ""
+				if created.Configs[name] != nil {
 					got[name] = *created.Configs[name]
 				}
 			}
@@ -104,7 +105,8 @@ func TestARetryTopicThatIsNotReadyYetIsNoProblem(t *testing.T) {
 			f.create(nil, 1, "t")
 			f.kafka.Fault(fault)
 			f.start(oneDelay())
-			if f.wantReports(); f.kafka.TopicInfo(first) == nil {
+			f.wantReports()
+			if f.kafka.TopicInfo(first) == nil {
 				t.Error("got no retry topic after 2s, want one")
 			}
 		})
@@ -265,7 +267,8 @@ func TestTopicChecksSpareTheBrokers(t *testing.T) {
 			f.fail(kmsg.CreateTopics, kerr.TopicAlreadyExists, -1)
 			requests := f.kafka.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Observe: true, Count: -1})
 			f.start(c.cfg)
-			if time.Sleep(time.Minute); requests.Hits() > c.most {
+			time.Sleep(time.Minute)
+			if requests.Hits() > c.most {
 				t.Errorf("got %d Metadata requests in a minute, want at most %d", requests.Hits(), c.most)
 			}
 		})

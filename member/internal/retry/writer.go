@@ -146,7 +146,7 @@ func (w *Writer) DeadLetter(ctx context.Context, write Write, attempts, perDeliv
 		w.logger.Warn("a record was dead-lettered without dead-letter headers, so groupctl cannot replay it; raise max.message.bytes of the dead-letter topic",
 			"group", w.cfg.Group, "topic", write.Source.Topic, "partition", write.Source.Partition, "offset", bare.Offset, "deadLetterTopic", w.cfg.DeadLetterTopic)
 	}
-	if mayPass(err) {
+	if isTransient(err) {
 		return outageError{err}
 	}
 	return err
@@ -163,8 +163,8 @@ func IsOutage(err error) bool {
 	return is
 }
 
-// mayPass reports whether a write failed for another reason than its record, its topic or a missing permission.
-func mayPass(err error) bool {
+// isTransient reports whether a write failed for another reason than its record, its topic or a missing permission.
+func isTransient(err error) bool {
 	if err == nil || errors.Is(err, ErrInterrupted) || sideclient.IsUnknownTopic(err) {
 		return false
 	}
@@ -195,7 +195,8 @@ func (w *Writer) write(call context.Context, write Write, formats ...format) (er
 			_, err = kgox.Await(call, func(context.Context) (int, error) { return w.producer.Write(ctx, copies...) })
 			return err
 		}
-		if err = produce(topicMaxAge); sideclient.IsUnknownTopic(err) && !errors.Is(err, errNoTopic) {
+		err = produce(topicMaxAge)
+		if sideclient.IsUnknownTopic(err) && !errors.Is(err, errNoTopic) {
 			err = produce(time.Nanosecond) // the topic was deleted or recreated since the last write
 		}
 		if !sideclient.IsTooLarge(err) {

@@ -194,7 +194,8 @@ func TestAWriteReachesARecreatedTopic(t *testing.T) {
 			f.create(nil, 1, "t", "dead")
 			f.start(twoDelays())
 			f.mustWrite(c.topic, failed("before"))
-			if f.delete(c.topic); c.recreate {
+			f.delete(c.topic)
+			if c.recreate {
 				f.create(nil, 2, c.topic)
 			}
 			began := time.Now()
