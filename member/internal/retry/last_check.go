@@ -13,7 +13,7 @@ import (
 // it requests authorized operations, and some services log a denial for each operation that the principal lacks.
 type lastCheck struct {
 	topicCheck
-	settled bool // it found no problems other than denials
+	settled bool // it found no problems other than denied permissions or configs
 	denials int  // checks in a row that found one
 	at      time.Time
 }
@@ -24,7 +24,7 @@ func (c *lastCheck) record(found topicCheck, err error) {
 	c.settled = err == nil && !found.pending
 	denied := false
 	for _, problem := range found.problems {
-		if request.IsDenied(problem) {
+		if request.IsDenied(problem) || isCapped(problem) {
 			denied = true
 		} else {
 			c.settled = false

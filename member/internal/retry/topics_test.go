@@ -337,3 +337,17 @@ func TestDeniedTopicChecksAreRepeatedRarely(t *testing.T) {
 		}
 	})
 }
+
+func TestDeniedConfigsAreRequestedRarely(t *testing.T) {
+	onCluster(t, func(t *testing.T, f *fixture) {
+		f.create(nil, 1, "t")
+		denied := f.fail(kmsg.CreateTopics, kerr.PolicyViolation, -1)
+		f.start(oneDelay())
+		time.Sleep(time.Second)
+		perCheck := denied.Hits()
+		time.Sleep(20 * time.Minute)
+		if perCheck == 0 || denied.Hits() != 5*perCheck {
+			t.Errorf("got %d CreateTopics requests in 20 minutes, want 5 checks of %d", denied.Hits(), perCheck)
+		}
+	})
+}
