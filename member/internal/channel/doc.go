@@ -8,11 +8,13 @@
 //   - A connection has one request in flight. A request whose context is canceled while it is queued is
 //     never sent.
 //   - A broker gets [Normal] requests one at a time and in order.
-//   - [Urgent] requests go first. Once they have waited for a tenth of a session timeout, a second
-//     connection is opened. That stays until no request has taken so long for a session timeout.
+//   - [Urgent] requests go first. Once they have waited for a tenth of a session timeout, or one takes that
+//     long while others wait, a second connection is opened. It stays until no request has taken so long for
+//     a session timeout.
 //   - A request without a response in a time that derives from the session timeout closes its connection.
 //     A caller that stops waiting does not, so a slow broker causes no reconnects.
-//   - Failures back off, and idle connections close after kgo.ConnIdleTimeout.
+//   - Failures back off, and idle connections close after kgo.ConnIdleTimeout. At a connection limit, kgo's
+//     idle connections to seed brokers close at once.
 //
 // The connections use the client's dialer, TLS, SASL, client ID, logger and broker hooks.
 //

@@ -104,12 +104,18 @@ func (p *pool) enqueue(priority Priority) *reservation {
 	return r
 }
 
-// await returns false if ctx is canceled before r gets a connection.
+// await returns false if ctx is canceled before r gets a connection. It opens a second connection if Urgent
+// requests wait for too long, or r waits behind a slow one.
 func (p *pool) await(ctx context.Context, r *reservation) bool {
+	if xsync.Closed(r.granted) {
+		return true
+	}
 	var overdue <-chan time.Time
-	if r.priority == Urgent && !xsync.Closed(r.granted) {
+	if r.priority == Urgent {
 		overdue = time.After(p.waitLeft())
 		defer p.noteWait(time.Now())
+	} else {
+		overdue = time.After(p.maxWait - p.urgentAge())
 	}
 	for {
 		select {
@@ -118,9 +124,22 @@ func (p *pool) await(ctx context.Context, r *reservation) bool {
 		case <-ctx.Done():
 			return false
 		case <-overdue:
-			p.channel.spawn(p.grow)
+			if r.priority == Urgent || p.urgentAge() >= p.maxWait {
+				p.channel.spawn(p.grow)
+			}
+			overdue = time.After(p.maxWait) // the broker may refuse the connection
 		}
 	}
+}
+
+// urgentAge returns how long an Urgent request has been in flight, or zero if there is none.
+func (p *pool) urgentAge() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if r := firstWith(Urgent, p.active); r != nil {
+		return time.Since(r.began)
+	}
+	return 0
 }
 
 // waitLeft returns how long the next Urgent request waits for a second connection. Waits add up, because heartbeats
@@ -143,12 +162,14 @@ func (p *pool) noteWait(began time.Time) {
 
 // grantLocked gives each free connection to the next request.
 func (p *pool) grantLocked() {
+	// A slow Normal request could delay the next heartbeat until the lease has expired.
+	expectsSecond := p.growing && p.refusals == 0
 	for _, conn := range p.conns {
 		if slices.ContainsFunc(p.active, func(r *reservation) bool { return r.conn == conn }) {
 			continue
 		}
 		next := firstWith(Urgent, p.waiting)
-		if next == nil && firstWith(Normal, p.active) == nil {
+		if next == nil && !expectsSecond && firstWith(Normal, p.active) == nil {
 			next = firstWith(Normal, p.waiting)
 		}
 		if next == nil {
@@ -187,7 +208,7 @@ func (p *pool) removeLocked(conn *brokerConn) {
 	conn.close()
 }
 
-// grow adds a second connection once that has connected. No request depends on it before, because the broker may
+// grow adds a second connection once it is open. No request is assigned to it before, because the broker may
 // refuse it.
 func (p *pool) grow() {
 	p.mu.Lock()
@@ -203,6 +224,7 @@ func (p *pool) grow() {
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	defer p.grantLocked()
 	p.growing = false
 	if err != nil {
 		conn.close()
@@ -213,7 +235,6 @@ func (p *pool) grow() {
 	p.refusals = 0
 	p.slowAt = time.Now()
 	p.conns = append(p.conns, conn)
-	p.grantLocked()
 }
 
 // oldest returns the connection that was opened first.

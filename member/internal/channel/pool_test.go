@@ -139,3 +139,40 @@ func TestRenewSharesOnlyAnEqualHeartbeat(t *testing.T) {
 		})
 	}
 }
+
+func TestPoolRetriesASecondConnectionWhileAHeartbeatWaits(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		_, _ = r.heartbeat(t.Context())
+		refuseUntil := time.Now().Add(session / 8)
+		r.slowDescribes(session*9/10, func(c *greynet.Conn, key kmsg.Key) {
+			if key == kmsg.ApiVersions && time.Now().Before(refuseUntil) {
+				c.Break()
+			}
+		})
+		if heartbeat, _ := r.heartbeatBehindDescribes(); heartbeat != session/5 {
+			t.Errorf("got a heartbeat after %s, want %s", heartbeat, session/5)
+		}
+	})
+}
+
+// The coordinator becomes so slow that a lease has no time for another request between two heartbeats.
+func TestPoolKeepsAConnectionForSlowHeartbeats(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		const took = session * 2 / 5
+		_, _ = r.heartbeat(t.Context())
+		coordinator := r.address(r.coordinatorID())
+		r.link.Slow(coordinator, took)
+		defer r.link.Slow(coordinator, 0)
+		described := make(chan error)
+		time.AfterFunc(took/2, func() { described <- r.describe(2 * session) })
+		for range 2 {
+			began := time.Now()
+			if _, err := r.heartbeat(t.Context()); err != nil || time.Since(began) != took {
+				t.Errorf("got %v after %s, want a heartbeat response after %s", err, time.Since(began), took)
+			}
+		}
+		if err := <-described; err != nil {
+			t.Error(err)
+		}
+	})
+}
