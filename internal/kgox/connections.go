@@ -176,9 +176,17 @@ func Dropped(conn net.Conn, before time.Time) {
 	Interrupt(conn)
 	for key := range conn.(*brokerConn).to.open.Range {
 		other := key.(*brokerConn)
-		if read, _ := LastRead(other); other.idle.Load() && read.Before(before) {
-			other.Conn.Close()
+		if read, _ := LastRead(other); read.Before(before) {
+			CloseIfIdle(other)
 		}
+	}
+}
+
+// CloseIfIdle closes a connection from [Connections.Dialer], unless it awaits a response. kgo notices that with
+// its next request, and retries on a new connection.
+func CloseIfIdle(conn net.Conn) {
+	if c, ok := conn.(*brokerConn); ok && c.idle.Load() {
+		c.Conn.Close()
 	}
 }
 

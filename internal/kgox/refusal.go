@@ -44,6 +44,11 @@ func IsRefusal(err error) bool {
 	return is
 }
 
+// IsConnectionLimit reports whether a connection limit is the likely cause of a failed connection.
+func IsConnectionLimit(err error) bool {
+	return IsRefusal(ExplainRefusal(err)) && !errors.Is(err, kerr.SaslAuthenticationFailed)
+}
+
 // explainEarlyClose names connection limits if err ended a connection on which the broker had sent nothing.
 func explainEarlyClose(err error) error {
 	if errors.Is(err, errPeerClosed) || errors.Is(err, syscall.ECONNRESET) {

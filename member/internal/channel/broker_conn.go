@@ -119,6 +119,7 @@ func (bc *brokerConn) connect(priority Priority) error {
 		bc.failures = 0
 		return nil
 	}
+	bc.channel.seeds.makeRoom(bc.failure)
 	bc.failures++
 	bc.retryAt = time.Now().Add(bc.channel.backoff(bc.failures))
 	return bc.failure

@@ -51,6 +51,7 @@ type Channel struct {
 	watched  groupWatch
 	renewals renewals
 	topics   topicIDs
+	seeds    seedConns
 
 	// Set by OnNewClient.
 	bind           sync.Once

@@ -63,6 +63,7 @@ func (c *Channel) FetchConn(broker int32) net.Conn {
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.
 func (c *Channel) OnBrokerConnect(broker kgo.BrokerMetadata, took time.Duration, conn net.Conn, err error) {
+	c.seeds.connected(broker.NodeID, conn, err)
 	w := &c.watched
 	w.mu.Lock()
 	defer w.mu.Unlock()
