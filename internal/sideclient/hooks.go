@@ -18,10 +18,26 @@ import (
 // omitted, because plugins register and unregister metrics when a client opens and closes.
 func ProduceHooks(client *kgo.Client) kgo.Opt {
 	hooks := kgox.Value[[]kgo.Hook](client, kgo.WithHooks)
-	return kgo.WithHooks(&produceHooks{hooks})
+	return kgo.WithHooks(&produceHooks{
+		buffered:    implementing[kgo.HookProduceRecordBuffered](hooks),
+		partitioned: implementing[kgo.HookProduceRecordPartitioned](hooks),
+		unbuffered:  implementing[kgo.HookProduceRecordUnbuffered](hooks),
+		written:     implementing[kgo.HookProduceBatchWritten](hooks),
+	})
 }
 
-type produceHooks struct{ all []kgo.Hook }
+// produceHooks are selected in advance, because type assertions for each record are slow.
+type produceHooks struct {
+	buffered    []kgo.HookProduceRecordBuffered
+	partitioned []kgo.HookProduceRecordPartitioned
+	unbuffered  []kgo.HookProduceRecordUnbuffered
+	written     []kgo.HookProduceBatchWritten
+}
+
+func implementing[H any](hooks []kgo.Hook) (found []H) {
+	each(hooks, func(h H) { found = append(found, h) })
+	return found
+}
 
 func each[H any](hooks []kgo.Hook, call func(H)) {
 	for _, hook := range hooks {
@@ -32,19 +48,27 @@ func each[H any](hooks []kgo.Hook, call func(H)) {
 }
 
 func (p *produceHooks) OnProduceRecordBuffered(r *kgo.Record) {
-	each(p.all, func(h kgo.HookProduceRecordBuffered) { h.OnProduceRecordBuffered(r) })
+	for _, h := range p.buffered {
+		h.OnProduceRecordBuffered(r)
+	}
 }
 
 func (p *produceHooks) OnProduceRecordPartitioned(r *kgo.Record, broker int32) {
-	each(p.all, func(h kgo.HookProduceRecordPartitioned) { h.OnProduceRecordPartitioned(r, broker) })
+	for _, h := range p.partitioned {
+		h.OnProduceRecordPartitioned(r, broker)
+	}
 }
 
 func (p *produceHooks) OnProduceRecordUnbuffered(r *kgo.Record, err error) {
-	each(p.all, func(h kgo.HookProduceRecordUnbuffered) { h.OnProduceRecordUnbuffered(r, err) })
+	for _, h := range p.unbuffered {
+		h.OnProduceRecordUnbuffered(r, err)
+	}
 }
 
 func (p *produceHooks) OnProduceBatchWritten(broker kgo.BrokerMetadata, topic string, partition int32, metrics kgo.ProduceBatchMetrics) {
-	each(p.all, func(h kgo.HookProduceBatchWritten) { h.OnProduceBatchWritten(broker, topic, partition, metrics) })
+	for _, h := range p.written {
+		h.OnProduceBatchWritten(broker, topic, partition, metrics)
+	}
 }
 
 // BrokerHooks returns an option that forwards to the client's connection and request hooks, except one.
