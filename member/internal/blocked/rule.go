@@ -200,7 +200,10 @@ func (t *Tracker) Judge(now time.Time, f Facts, limits Limits) Diagnosis {
 		t.listed = Listing{} // it describes an earlier position
 	}
 	due := f.Active && !f.Paused
-	behind := f.Next >= 0 && f.End > f.Next
+	behind := f.End > max(f.Next, 0)
+	if f.Next < 0 { // kgo may have started at the end, so only failing fetches count
+		behind = behind && f.LastFetch.Err != nil && now.Sub(f.LastFetch.At) < brokerTimeout
+	}
 	unavailable := !t.listed.At.IsZero() && !t.listed.Answered
 	starting := t.starting.observe(now, due && f.Stage != Started, struct{}{})
 	starved := t.starved.observe(now, due && !f.Queued && (behind || unavailable), f.Next)
@@ -285,6 +288,9 @@ func (s Stage) problem() error {
 func (t *Tracker) explainStarved(now time.Time, f Facts, timeout time.Duration) Diagnosis {
 	v := Diagnosis{Blocker: ByFetch, Since: t.starved.since}
 	missing := fmt.Sprintf("the log ends at offset %d, but fetches from offset %d", f.End, f.Next)
+	if f.Next < 0 {
+		missing = fmt.Sprintf("the log ends at offset %d, but fetches", f.End)
+	}
 	// An error may precede the sample that found the partition behind, and a fetch that times out
 	// fails only once in each timeout.
 	recent := func(s TimedError) bool { return s.Err != nil && now.Sub(s.At) < 3*timeout }

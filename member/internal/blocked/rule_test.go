@@ -63,6 +63,11 @@ func TestProgressRule(t *testing.T) {
 			want: ByStart, says: "AdjustFetchOffsetsFn", known: 10, unready: 30, queries: 6},
 		{name: "oversized batch", change: func(f *Facts, _ int) { f.LastFetch = TimedError{tooLarge, second(0)} },
 			want: ByFetch, says: "Seek to offset 11", unready: 30, queries: 6},
+		{name: "fetches fail before the position is known", change: func(f *Facts, s int) {
+			f.Next = -1
+			f.LastFetch = TimedError{errDown, second(s)}
+		},
+			want: ByFetch, says: "but fetches fail", known: 15, unready: 30, queries: 6},
 		{name: "fetches time out", change: func(f *Facts, s int) {
 			f.End = 20
 			f.LastWire = TimedError{errDown, second(s)}
