@@ -160,7 +160,7 @@ func (w *randomRun) handle(ctx context.Context, p *runProcess, records []*kgo.Re
 	if most := p.tuning.MaxBatch; most > 0 && len(records) > most {
 		w.t.Errorf("the handler of %s got %d records, want at most MaxBatch %d", p.host.Name, len(records), most)
 	}
-	if problem := p.controls.called(records[0], w.byKey); problem != "" {
+	if problem := p.controls.called(ctx, records[0], w.byKey); problem != "" {
 		w.t.Errorf("the handler of %s %s", p.host.Name, problem)
 	}
 	if w.seeks && !w.calm && records[0].Partition >= 0 && w.roll(200) == 0 {

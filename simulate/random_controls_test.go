@@ -3,6 +3,7 @@
 package simulate
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"sync"
@@ -32,14 +33,18 @@ func newControls() *controls {
 }
 
 // called returns an error text if a handler call must not begin with r, or "".
-func (c *controls) called(r *kgo.Record, byKey bool) string {
+func (c *controls) called(ctx context.Context, r *kgo.Record, byKey bool) string {
+	began, wrapped := ctx.Value(wrapperStartKey{}).(time.Time) // a pause lets a wrapper finish its call
+	if !wrapped {
+		began = time.Now()
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	at := place{r.Topic, r.Partition}
-	if since, paused := c.paused[at]; paused && time.Since(since) > 0 {
+	if since, paused := c.paused[at]; paused && began.After(since) {
 		return fmt.Sprintf("got offset %d of %s, want no call: it was paused %s ago", r.Offset, at, time.Since(since))
 	}
-	if !c.all.IsZero() && time.Since(c.all) > 0 {
+	if !c.all.IsZero() && began.After(c.all) {
 		return fmt.Sprintf("got offset %d of %s, want no call: PauseAll was called %s ago", r.Offset, at, time.Since(c.all))
 	}
 	s, sought := c.sought[at]

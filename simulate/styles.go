@@ -2,6 +2,7 @@ package simulate
 
 import (
 	"context"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -23,6 +24,9 @@ const (
 	SplitEach Style = "SplitEach"
 )
 
+// wrapperStartKey is the context key of the time at which the member called a wrapper of Each.
+type wrapperStartKey struct{}
+
 // styled returns the handler for a member of the group, with the checks of [Host.handles].
 func (h *Host) styled(style Style, group string, handler member.Handler) member.Handler {
 	handler = h.c.scramblingHandler(h.handles(group, handler))
@@ -31,9 +35,12 @@ func (h *Host) styled(style Style, group string, handler member.Handler) member.
 	case Each:
 		return each
 	case WrappedEach:
-		return h.c.scramblingHandler(each)
+		return h.c.scramblingHandler(func(ctx context.Context, records []*kgo.Record) error {
+			return each(context.WithValue(ctx, wrapperStartKey{}, time.Now()), records)
+		})
 	case SplitEach:
 		return h.c.scramblingHandler(func(ctx context.Context, records []*kgo.Record) error {
+			ctx = context.WithValue(ctx, wrapperStartKey{}, time.Now())
 			var parts [2][]*kgo.Record
 			for i, r := range records {
 				parts[i%2] = append(parts[i%2], r)
