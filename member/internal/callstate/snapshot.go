@@ -68,7 +68,7 @@ func (p *SnapshotPool) Take(records []*kgo.Record) *Snapshot {
 		if r.Headers != nil {
 			from := len(s.headers)
 			s.headers = append(s.headers, r.Headers...)
-			s.copies[i].Headers = s.headers[from:]
+			s.copies[i].Headers = slices.Clip(s.headers[from:])
 		}
 		if cap(r.Headers) > len(r.Headers) { // an append could overwrite another record's
 			r.Headers = slices.Clip(r.Headers)
@@ -93,6 +93,16 @@ func (p *SnapshotPool) Put(s *Snapshot) {
 		p.room -= s.size()
 		p.unused = append(p.unused, s)
 	}
+}
+
+// Clear drops the unused snapshots, so that the memory for a backlog does not outlast it.
+func (p *SnapshotPool) Clear() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, s := range p.unused {
+		p.room += s.size()
+	}
+	p.unused = nil
 }
 
 // Records returns the member's copies.

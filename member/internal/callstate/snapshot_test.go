@@ -33,3 +33,21 @@ func TestSnapshotSurvivesTheHandlerAndLeavesItsRecordsAlone(t *testing.T) {
 		t.Error("the records of the retry, or the unchanged ones of the first call, differ from the polled ones")
 	}
 }
+
+func TestSnapshotPoolReusesMemoryUntilCleared(t *testing.T) {
+	pool := NewSnapshotPool(200) // room for one
+	use := func() *Snapshot {
+		s := pool.Take([]*kgo.Record{{}})
+		pool.Put(s)
+		return s
+	}
+	before := use()
+	pool.Clear()
+	after := use()
+	if after == before {
+		t.Error("got the same snapshot after Clear, want a new one")
+	}
+	if use() != after {
+		t.Error("got a new snapshot, want the unused one")
+	}
+}

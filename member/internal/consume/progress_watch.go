@@ -64,6 +64,7 @@ func (w progressWatch) run(ctx context.Context, halted <-chan struct{}) {
 		case <-halted:
 			return
 		}
+		w.consumer.snapshots.Clear()
 		var stale []*endQuery
 		parts := w.consumer.sorted()
 		for _, p := range parts {
