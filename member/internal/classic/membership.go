@@ -144,7 +144,7 @@ func (h clientHook) OnGroupManageError(err error) {
 	g.trigger.cancel() // the client rejoins anyway
 	g.mu.Unlock()
 
-	err = g.Explain(err)
+	err = g.Explain(kgox.ExplainRefusal(err))
 	lost := fmt.Errorf("%w: %w", lease.ErrLost, err)
 	g.endTerm(lost)
 
