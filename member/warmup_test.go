@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member"
-	"github.com/groupkit/groupkit/member/internal/xsync"
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
@@ -276,7 +276,7 @@ func TestABrokenReleaseTakesNoPartitionThatAStartedMemberIsLoading(t *testing.T)
 		cfg := warmConfig()
 		cfg.HandOver, cfg.Client = false, []kgo.Opt{rareFetches}
 		load := func(ctx context.Context, _ member.Partition) (member.PartitionHandler, error) {
-			xsync.Sleep(ctx, 20*time.Second)
+			xtime.Sleep(ctx, 20*time.Second)
 			return idleHandler{}, nil
 		}
 		survivor, stopping := kafka.StartPartitions(cfg, load), kafka.StartPartitions(cfg, load)

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/sideclient"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/buffer"
-	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // A producer writes the transactions of one input partition. It must be closed after any error.
@@ -166,7 +166,7 @@ func retry(ctx context.Context, request func() error) error {
 	for delay := 5 * time.Millisecond; ; delay = min(2*delay, time.Second) {
 		err := request()
 		transient := kerr.IsRetriable(err) || errors.Is(err, kerr.ConcurrentTransactions) || kgo.IsRetryableBrokerErr(err)
-		if !transient || !xsync.Sleep(ctx, delay) {
+		if !transient || !xtime.Sleep(ctx, delay) {
 			return err
 		}
 	}

@@ -53,9 +53,6 @@ type TimedError struct {
 	At  time.Time
 }
 
-// Setback is the former name of TimedError.
-type Setback = TimedError
-
 // A Call changes whenever a handler call makes progress. The zero value means that there is no call.
 type Call struct {
 	Began   time.Time

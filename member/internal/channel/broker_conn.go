@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
@@ -130,7 +131,7 @@ func (bc *brokerConn) connect(priority Priority) error {
 func (bc *brokerConn) maintain(client *brokerClient) {
 	for wait := clientLifetime; client != nil; {
 		var next *brokerClient
-		if xsync.Sleep(bc.ctx, wait) && time.Since(*bc.used.Load()) < time.Minute {
+		if xtime.Sleep(bc.ctx, wait) && time.Since(*bc.used.Load()) < time.Minute {
 			next = openBrokerClient(bc.channel, bc.broker)
 			if next == nil {
 				wait = time.Minute

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
@@ -153,7 +154,7 @@ func (c *Channel) Settings() kgox.Settings { return c.settings }
 // Periodically calls check as often as the channel checks its own requests, until the client is closed.
 func (c *Channel) Periodically(check func()) {
 	c.spawn(func() {
-		for xsync.Sleep(c.client.Context(), c.period) {
+		for xtime.Sleep(c.client.Context(), c.period) {
 			check()
 		}
 	})

@@ -8,11 +8,11 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/autobalance"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 	"github.com/groupkit/groupkit/member/internal/request"
-	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 const (
@@ -34,7 +34,7 @@ func (g *Group) autoBalance(t *term, s kgox.Settings) {
 	ctx := t.Context()
 	var failures int
 	var proposed time.Time
-	for interval := autobalance.Interval(0); xsync.Sleep(ctx, interval); {
+	for interval := autobalance.Interval(0); xtime.Sleep(ctx, interval); {
 		r := g.lastAdopted()
 		if r == nil {
 			continue

@@ -13,12 +13,12 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 	"github.com/groupkit/groupkit/member/internal/lease"
 	"github.com/groupkit/groupkit/member/internal/request"
-	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // When a KIP-848 member joins a classic group, the broker converts it to server-side assignment. Its
@@ -108,7 +108,7 @@ func (g *Group) watchRevocationLocked(s syncResult, owned []assign.TopicPartitio
 		return g.conversion.joins == join
 	}
 	g.background.Go(func() {
-		for xsync.Sleep(g.ctx, settings.Heartbeat) && revoking() {
+		for xtime.Sleep(g.ctx, settings.Heartbeat) && revoking() {
 			ctx, cancel := context.WithTimeout(g.ctx, settings.Session/3)
 			_, serverSide, err := request.ProbeGroup(ctx, g.channel.Load().Coordinator(channel.Normal))
 			cancel()
@@ -140,7 +140,7 @@ func (g *Group) probeConversion() <-chan struct{} {
 		serverSide := g.probeOnce(s, probe)
 		close(done)
 		for ; serverSide; serverSide = g.probeOnce(s, probe) {
-			if !xsync.Sleep(g.ctx, s.Session) {
+			if !xtime.Sleep(g.ctx, s.Session) {
 				return
 			}
 		}

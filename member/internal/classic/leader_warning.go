@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 	"github.com/groupkit/groupkit/member/internal/request"
 	"github.com/groupkit/groupkit/member/internal/xsync"
@@ -33,7 +34,7 @@ func (g *Group) scheduleLeaderCheckLocked(s syncResult, led bool) {
 	c.scheduled = true
 	delay := max(g.settings.Heartbeat, time.Until(c.next))
 	g.background.Go(func() {
-		if xsync.Sleep(g.ctx, delay) {
+		if xtime.Sleep(g.ctx, delay) {
 			g.checkLeader()
 		}
 	})

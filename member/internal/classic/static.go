@@ -13,10 +13,10 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 	"github.com/groupkit/groupkit/member/internal/request"
-	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // A static member that restarts within its session gets its previous assignment without a rebalance
@@ -70,7 +70,7 @@ func (j *staticJoin) prepare(ctx context.Context, ch *channel.Channel, topics []
 	defer cancel()
 	group, err := request.DescribeGroup(ctx, ch)
 	for range completingRetries {
-		if err != nil || group.State != "CompletingRebalance" || findInstance(group, instance) == nil || !xsync.Sleep(ctx, completingBackoff) {
+		if err != nil || group.State != "CompletingRebalance" || findInstance(group, instance) == nil || !xtime.Sleep(ctx, completingBackoff) {
 			break
 		}
 		group, err = request.DescribeGroup(ctx, ch)

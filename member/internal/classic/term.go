@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/leadership"
 	"github.com/groupkit/groupkit/member/internal/lease"
@@ -130,7 +131,7 @@ func (g *Group) lose(t *term, cause error) {
 	}
 	g.background.Go(func() {
 		for end := time.Now().Add(slowSessions * s.Session); g.channel.Load().IsSlow() && time.Now().Before(end); {
-			if !xsync.Sleep(g.ctx, s.Heartbeat) {
+			if !xtime.Sleep(g.ctx, s.Heartbeat) {
 				return
 			}
 		}

@@ -6,11 +6,11 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/lease"
 	"github.com/groupkit/groupkit/member/internal/planner"
 	"github.com/groupkit/groupkit/member/internal/request"
-	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // An empty group that is joined with the other protocol is replaced by a new one, whose generations
@@ -36,7 +36,7 @@ func (g *Group) issueToken(t *term, source lease.Classic, blocked func()) (retry
 		if done {
 			break
 		}
-		xsync.Sleep(t.Context(), s.Heartbeat/10)
+		xtime.Sleep(t.Context(), s.Heartbeat/10)
 	}
 	g.mu.Lock()
 	t.rebalances = nil

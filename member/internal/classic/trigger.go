@@ -9,10 +9,10 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/planner"
 	"github.com/groupkit/groupkit/member/internal/replan"
-	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 const (
@@ -193,7 +193,7 @@ func (g *Group) sampleLag(t *term) {
 	if g.lag == nil || g.cfg.ReplanOnLoad.Every <= replan.SampleInterval {
 		return
 	}
-	for xsync.Sleep(t.Context(), replan.SampleInterval) {
+	for xtime.Sleep(t.Context(), replan.SampleInterval) {
 		if r := g.lastAdopted(); r != nil {
 			g.lag.Sample(t.Context(), g.channel.Load(), r.Topics())
 		}

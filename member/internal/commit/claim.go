@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/memberbytes"
-	"github.com/groupkit/groupkit/member/internal/xsync"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // counterBits is the shift of the generation in a token. Members that do not use the clock count the owners
@@ -59,7 +59,7 @@ func (c *Committer) Claim(ctx context.Context, p Partition) (token int64, err er
 	var deferred deferrals
 	for {
 		token, err = c.claimOnce(ctx, p)
-		if wait, ok := deferred.next(err, c.settings.Session); ok && xsync.Sleep(ctx, wait) {
+		if wait, ok := deferred.next(err, c.settings.Session); ok && xtime.Sleep(ctx, wait) {
 			continue
 		}
 		// A shared request is also canceled when another partition is revoked or lost.

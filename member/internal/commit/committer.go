@@ -16,6 +16,7 @@ import (
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/lease"
@@ -228,14 +229,14 @@ func (c *Committer) Final(ctx context.Context, parts []Partition) error {
 			c.renew(ctx, parts, finalRenewAge)
 			return nil
 		}
-		if wait, ok := deferred.next(err, c.settings.Session); ok && xsync.Sleep(ctx, wait) {
+		if wait, ok := deferred.next(err, c.settings.Session); ok && xtime.Sleep(ctx, wait) {
 			continue
 		}
 		c.cfg.Events.Emit(events.Event{Kind: events.CommitFailed, Attempt: attempt, Err: err})
 		if errors.Is(err, lease.ErrLost) || request.IsOutOfGroup(err) {
 			return err
 		}
-		xsync.Sleep(ctx, xsync.Backoff(attempt))
+		xtime.Sleep(ctx, xsync.Backoff(attempt))
 		attempt++
 	}
 	c.mu.Lock()

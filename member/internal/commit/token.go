@@ -15,10 +15,10 @@ import (
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/leadership"
 	"github.com/groupkit/groupkit/member/internal/request"
-	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // The metadata of each commit is the member ID, followed by a number that no fencing token of the group
@@ -123,12 +123,12 @@ func (c *Committer) StoreToken(t *leadership.Term, owned func() (int32, []assign
 		if final {
 			break
 		}
-		xsync.Sleep(ctx, c.settings.Heartbeat/10)
+		xtime.Sleep(ctx, c.settings.Heartbeat/10)
 	}
 	// Store it as soon as the member has a committed offset, because it may never commit again.
 	return func() {
 		for t.Err() == nil && !c.recommitOne(ctx) {
-			xsync.Sleep(ctx, c.settings.Heartbeat)
+			xtime.Sleep(ctx, c.settings.Heartbeat)
 		}
 	}
 }

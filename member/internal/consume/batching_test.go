@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member"
-	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 func slowly(context.Context, *kgo.Record) error {
@@ -67,7 +67,7 @@ func TestWrappedEachInATransactionLosesNothingInAShutdown(t *testing.T) {
 				m := w.Start(configure(member.Config{}), func(ctx context.Context, records []*kgo.Record) error {
 					err := member.Each(func(ctx context.Context, r *kgo.Record) error {
 						if r.Offset == 4 {
-							xsync.Sleep(ctx, c.takes)
+							xtime.Sleep(ctx, c.takes)
 						}
 						return ctx.Err()
 					})(ctx, records)

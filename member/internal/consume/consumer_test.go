@@ -15,6 +15,7 @@ import (
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/internal/testutil/leaktest"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/commit"
@@ -22,7 +23,6 @@ import (
 	"github.com/groupkit/groupkit/member/internal/lease"
 	"github.com/groupkit/groupkit/member/internal/shutdown"
 	"github.com/groupkit/groupkit/member/internal/start"
-	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 func TestMain(m *testing.M) { leaktest.VerifyTestMain(m) }
@@ -134,7 +134,7 @@ func TestADrainCancelsAndThenAbandonsAHandler(t *testing.T) {
 				f.p.last = &worker{done: returned}
 				go func() {
 					defer close(returned)
-					if !xsync.Sleep(call, c.works) {
+					if !xtime.Sleep(call, c.works) {
 						time.Sleep(c.lingers)
 					}
 				}()

@@ -295,7 +295,7 @@ func (ex *executor) noteRetry(number int64, f *failure) {
 	defer p.mu.Unlock()
 	offset, known := f.Records[0].Offset, &p.watched.failure
 	if !p.isFailingLocked() || offset < known.offset {
-		*known = handlerFailure{Setback: blocked.Setback{At: time.Now()}, offset: offset, chain: ex.chain, number: number}
+		*known = handlerFailure{TimedError: blocked.TimedError{At: time.Now()}, offset: offset, chain: ex.chain, number: number}
 	}
 	known.last = time.Now()
 	if offset == known.offset {

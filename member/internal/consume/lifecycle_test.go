@@ -13,12 +13,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/blocked"
 	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/commit"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/lease"
-	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 const startTimeout = 8 * time.Second
@@ -156,7 +156,7 @@ func TestAWarmUpIsNotAFirstStart(t *testing.T) {
 func TestProgressRestartsTheStartTimeout(t *testing.T) {
 	load := func(ctx context.Context) error {
 		for _, silence := range []time.Duration{7, 7, 7, 10, 2} {
-			xsync.Sleep(ctx, silence*time.Second)
+			xtime.Sleep(ctx, silence*time.Second)
 			callstate.Of(ctx).Progress(1)
 		}
 		return ctx.Err()

@@ -18,13 +18,13 @@ type partitionProgress struct {
 	estimate *int64 // where the partition will probably start, for its lag while the position is unknown
 
 	failure       handlerFailure
-	commitFailure blocked.Setback
+	commitFailure blocked.TimedError
 	committedThen kgo.EpochOffset // the committed offset at the time of commitFailure
 }
 
 // A handlerFailure is the oldest record of a partition that the handler is retrying.
 type handlerFailure struct {
-	blocked.Setback
+	blocked.TimedError
 	offset int64
 	chain  *chain
 	number int64     // in the ledger
@@ -40,7 +40,7 @@ func (p *partition) judgeLocked(now time.Time, f blocked.Facts, limits blocked.L
 		w.failure = handlerFailure{}
 	}
 	if !p.isUncommittedLocked() || p.offsets.committed != w.committedThen {
-		w.commitFailure = blocked.Setback{}
+		w.commitFailure = blocked.TimedError{}
 	}
 	f.Active = f.Active && p.phase == open
 	f.Paused = p.gate.isPaused()
@@ -48,12 +48,12 @@ func (p *partition) judgeLocked(now time.Time, f blocked.Facts, limits blocked.L
 	f.Stage = w.stage
 	f.Next, f.End = p.fetch.Next(), p.fetch.End()
 	f.Queued = p.hasRecordsLocked()
-	f.Handler, f.Commit = w.failure.Setback, w.commitFailure
+	f.Handler, f.Commit = w.failure.TimedError, w.commitFailure
 	f.LastFailure = w.failure.last
 	f.Pending = p.pending.factsLocked()
 	if p.isStartingLocked() {
 		s := p.starting.State()
-		f.Startup = s.Setback
+		f.Startup = s.Failure
 		f.StartStalled = s.Stalled
 		if f.Startup.Err == nil {
 			f.Startup.At = slices.MaxFunc([]time.Time{p.progress, s.Progress}, time.Time.Compare)
@@ -64,7 +64,7 @@ func (p *partition) judgeLocked(now time.Time, f blocked.Facts, limits blocked.L
 			continue
 		}
 		if ex.stalled != nil && f.Stalled.Err == nil {
-			f.Stalled, f.StallWrite = blocked.Setback{Err: ex.stalled, At: ex.progress}, !errors.Is(ex.stalled, ErrStalled)
+			f.Stalled, f.StallWrite = blocked.TimedError{Err: ex.stalled, At: ex.progress}, !errors.Is(ex.stalled, ErrStalled)
 		}
 		if c := ex.call; c != nil && (f.Call.Began.IsZero() || c.began.Before(f.Call.Began)) {
 			f.Call = blocked.Call{Began: c.began, Reports: c.Reports()}
@@ -79,7 +79,7 @@ func (p *partition) judgeLocked(now time.Time, f blocked.Facts, limits blocked.L
 		case !isInFlight(ex.unwritten):
 			f.Refused = ex.unwritten
 		case f.Write.Err == nil || ex.progress.Before(f.Write.At):
-			f.Write = blocked.Setback{Err: ex.unwritten, At: ex.progress} // which does not change during a write
+			f.Write = blocked.TimedError{Err: ex.unwritten, At: ex.progress} // which does not change during a write
 		}
 	}
 	v := w.Judge(now, f, limits)

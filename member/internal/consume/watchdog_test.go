@@ -9,10 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/lease"
-	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 const stallTimeout = 10 * time.Second
@@ -52,7 +52,7 @@ func TestAPartitionWithoutACallStallsUnlessItsWaitIsExpected(t *testing.T) {
 			want:   map[int32]error{0: ErrStalled, 1: errNoSlot},
 		},
 		"the slot's handler makes progress": {handle: func(ctx context.Context, _ []*kgo.Record) error {
-			for xsync.Sleep(ctx, time.Second) {
+			for xtime.Sleep(ctx, time.Second) {
 				callstate.Of(ctx).Progress(0)
 			}
 			return nil

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/lease"
 	"github.com/groupkit/groupkit/member/internal/request"
@@ -58,7 +59,7 @@ func (e *Election) run() {
 		if err != nil {
 			e.failed(err)
 		}
-		xsync.Sleep(ctx, backoff/2+rand.N(backoff/2))
+		xtime.Sleep(ctx, backoff/2+rand.N(backoff/2))
 		backoff = min(2*backoff, maxBackoff)
 	}
 	e.leave()
@@ -125,7 +126,7 @@ func (e *Election) leave() {
 	// The others cannot tell a member that left from one that was removed, and would wait for
 	// TakeoverDelay. The sleep lets slow members sync before the next rebalance starts.
 	if announce && e.rebalance(ctx) == nil {
-		xsync.Sleep(ctx, e.cfg.Settings.Heartbeat)
+		xtime.Sleep(ctx, e.cfg.Settings.Heartbeat)
 	}
 	if id != "" {
 		_ = request.Leave(ctx, e.channel, id, new("the election was closed")) // otherwise the session expires

@@ -16,8 +16,8 @@ import (
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/testutil/greynet"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member"
-	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // Broker 0 has a partition that fills the buffer, and a backlog that is therefore trimmed and rewound again
@@ -65,13 +65,13 @@ func TestRewindsAndOtherBrokersDoNotStarveEachOther(t *testing.T) {
 				link, slow := cluster.NewLink(t), cluster.ListenAddrs()[1]
 				link.OnRequest(func(conn *greynet.Conn, key kmsg.Key) {
 					if conn.Address == slow && faulty.Load() {
-						xsync.Sleep(t.Context(), map[kmsg.Key]time.Duration{kmsg.ApiVersions: c.handshake, kmsg.Fetch: c.fetch}[key])
+						xtime.Sleep(t.Context(), map[kmsg.Key]time.Duration{kmsg.ApiVersions: c.handshake, kmsg.Fetch: c.fetch}[key])
 					}
 				})
 				dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 					ctx, cancel := context.WithTimeout(ctx, kgox.DialTimeout)
 					defer cancel()
-					if address == slow && faulty.Load() && !xsync.Sleep(ctx, c.dial) {
+					if address == slow && faulty.Load() && !xtime.Sleep(ctx, c.dial) {
 						return nil, &net.OpError{Op: "dial", Net: network, Err: ctx.Err()}
 					}
 					return link.Dial(ctx, network, address)

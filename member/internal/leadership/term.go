@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
@@ -130,7 +131,7 @@ func (t *Term) Await(delay time.Duration) {
 		t.binding.Previous = nil // or the chain would keep all terms alive
 	}
 	if delay > 0 {
-		xsync.Sleep(t.ctx, delay)
+		xtime.Sleep(t.ctx, delay)
 	}
 }
 

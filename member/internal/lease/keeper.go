@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
@@ -188,7 +189,7 @@ func (k *Keeper) heartbeat(ctx context.Context, l *Lease, suspended bool, timeou
 	defer cancel()
 	if !suspended {
 		go func() { // other heartbeats may renew the lease meanwhile
-			for xsync.Sleep(ctx, l.Left(time.Now())) && !l.Expired(time.Now()) {
+			for xtime.Sleep(ctx, l.Left(time.Now())) && !l.Expired(time.Now()) {
 			}
 			cancel()
 		}()

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/groupkit/groupkit/internal/kgox"
-	"github.com/groupkit/groupkit/member/internal/xsync"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // A script returns the result of a heartbeat that is sent the given time after the start.
@@ -44,7 +44,7 @@ func silent(ctx context.Context, _ time.Duration) error {
 // slow succeeds after a delay.
 func slow(delay time.Duration) script {
 	return func(ctx context.Context, _ time.Duration) error {
-		xsync.Sleep(ctx, delay)
+		xtime.Sleep(ctx, delay)
 		return ctx.Err()
 	}
 }
@@ -99,7 +99,7 @@ func TestKeepEndsBeforeTheCoordinatorCanEvictTheMember(t *testing.T) {
 				began, settings := time.Now(), kgox.Settings{Session: 45 * s, Rebalance: cmp.Or(c.rebalance, time.Minute), Heartbeat: 3 * s}
 				l := New(settings, began)
 				go func() {
-					for c.syncs > 0 && xsync.Sleep(ctx, c.syncs) {
+					for c.syncs > 0 && xtime.Sleep(ctx, c.syncs) {
 						l.Renew(time.Now(), nil)
 					}
 				}()
@@ -371,7 +371,7 @@ func TestASlowCoordinatorGetsItsHeartbeatsEarlier(t *testing.T) {
 			s := kgox.Settings{Session: 10 * time.Second, Rebalance: time.Minute, Heartbeat: 3 * time.Second}
 			err := Keep(ctx, New(s, time.Now().Add(-took)), s, func(ctx context.Context) (time.Time, error) {
 				sent := time.Now()
-				xsync.Sleep(ctx, took)
+				xtime.Sleep(ctx, took)
 				return sent, ctx.Err()
 			})
 			if !errors.Is(err, want) {

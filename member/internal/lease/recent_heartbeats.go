@@ -17,9 +17,6 @@ type RecentHeartbeats struct {
 	accepted []roundTrip
 }
 
-// Trail is the former name of RecentHeartbeats.
-type Trail = RecentHeartbeats
-
 type roundTrip struct{ sent, received time.Time }
 
 // Add records a heartbeat whose response has just arrived.

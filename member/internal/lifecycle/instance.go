@@ -46,9 +46,9 @@ func newInstance(tp kgox.TopicPartition, warmedUp func()) *Instance {
 // A State is a snapshot of an Instance.
 type State struct {
 	Stage    Stage
-	Progress time.Time       // when a call last began, or reported progress
-	Setback  blocked.Setback // why the stage does not advance, which may be a failed commit; At is the first time
-	Stalled  error           // found by CheckStalls
+	Progress time.Time          // when a call last began, or reported progress
+	Failure  blocked.TimedError // why the stage does not advance, which may be a failed commit; At is the first time
+	Stalled  error              // found by CheckStalls
 
 	failures int   // consecutive failed calls
 	failure  error // of the last call
@@ -96,13 +96,13 @@ func (in *Instance) advance(to Stage) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.state.Stage = to
-	in.state.Setback = blocked.Setback{}
+	in.state.Failure = blocked.TimedError{}
 }
 
 func (in *Instance) noteFailure(err error) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.state.Setback = blocked.Setback{Err: err, At: cmp.Or(in.state.Setback.At, time.Now())}
+	in.state.Failure = blocked.TimedError{Err: err, At: cmp.Or(in.state.Failure.At, time.Now())}
 }
 
 // State picks up the Progress calls, and returns the state.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/safecall"
 	"github.com/groupkit/groupkit/member/internal/xsync"
@@ -125,7 +126,7 @@ func (r *Run) openWithRetries(ctx context.Context, in *Instance) (handler Handle
 			return nil
 		}
 		r.startupFailed(in, attempt, fmt.Errorf("the open function failed: %w", err))
-		if !xsync.Sleep(ctx, r.cfg.Backoff(attempt)) {
+		if !xtime.Sleep(ctx, r.cfg.Backoff(attempt)) {
 			return nil
 		}
 	}

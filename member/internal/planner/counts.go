@@ -14,7 +14,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/kgox"
-	"github.com/groupkit/groupkit/member/internal/xsync"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // kgo gives the leader partition counts that are up to MetadataMaxAge old, so the leader requests
@@ -205,7 +205,7 @@ func (r *Rebalance) RecheckCounts(ctx context.Context, current func() bool) (cha
 	}
 	topics := r.unconfirmed
 	for len(topics) > 0 {
-		if !xsync.Sleep(ctx, recheckInterval) {
+		if !xtime.Sleep(ctx, recheckInterval) {
 			return false
 		}
 		clientClosed := ch.Client().Context().Err() != nil

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
@@ -137,7 +138,7 @@ func atLeaders(ctx context.Context, ch *channel.Channel, parts []kgox.TopicParti
 	defer all.Wait()
 	for leader, parts := range ch.Leaders(ctx, parts, attempt > 1) {
 		all.Go(func() {
-			if again := send(leader, parts); len(again) > 0 && attempt < leaderAttempts && xsync.Sleep(ctx, xsync.Backoff(attempt)) {
+			if again := send(leader, parts); len(again) > 0 && attempt < leaderAttempts && xtime.Sleep(ctx, xsync.Backoff(attempt)) {
 				atLeaders(ctx, ch, again, attempt+1, send)
 			}
 		})

@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/events"
-	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // A fixture is a cluster in virtual time with a Writer.
@@ -138,7 +138,7 @@ func (f *fixture) writeTo(ctx context.Context, topic string, cause error, record
 	write := Write{
 		Cause:   cause,
 		Records: func(context.Context) []*kgo.Record { return records },
-		Sleep:   func(d time.Duration) bool { return xsync.Sleep(ctx, d) },
+		Sleep:   func(d time.Duration) bool { return xtime.Sleep(ctx, d) },
 	}
 	if topic == f.cfg.DeadLetterTopic {
 		return f.DeadLetter(ctx, write, 2, 3)

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/request"
 	"github.com/groupkit/groupkit/member/internal/xsync"
@@ -65,7 +66,7 @@ func (w *Writer) maintainTopics(ctx context.Context) {
 				w.client.ForceMetadataRefresh() // or the member would consume new topics minutes later
 			}
 		}
-		if !xsync.Sleep(ctx, min(pause, topicInterval)) { // limits the rate of rechecks
+		if !xtime.Sleep(ctx, min(pause, topicInterval)) { // limits the rate of rechecks
 			return
 		}
 		select {
@@ -226,7 +227,7 @@ func (w *Writer) watchDeadLetterTopic(ctx context.Context) {
 			denials++
 			pause = request.DenialBackoff(denials)
 		}
-		if !xsync.Sleep(ctx, pause) {
+		if !xtime.Sleep(ctx, pause) {
 			return
 		}
 	}
@@ -246,7 +247,7 @@ func (w *Writer) checkDeadLetterTopic(ctx context.Context) error {
 				return err
 			}
 		}
-		if !xsync.Sleep(ctx, w.settings.Heartbeat) {
+		if !xtime.Sleep(ctx, w.settings.Heartbeat) {
 			return nil
 		}
 	}

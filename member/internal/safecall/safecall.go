@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/groupkit/groupkit/member/internal/xsync"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // A PanicFunc converts a recovered value into an error. in names the function that panicked. It is
@@ -87,7 +87,7 @@ func Restart(ctx context.Context, name string, panicked PanicFunc, work func() e
 			delay = minRestartDelay
 		}
 		failed(err, delay)
-		xsync.Sleep(ctx, delay)
+		xtime.Sleep(ctx, delay)
 		delay = min(2*delay, maxRestartDelay)
 	}
 }

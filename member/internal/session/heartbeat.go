@@ -27,7 +27,7 @@ func (s *Session) heartbeat(ctx context.Context, suspended error) (sent time.Tim
 	if sent, result = s.confirm(ctx, source, id, suspended); lease.Accepted(result) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		sent = s.trail.Extend(s.settings, id, sent)
+		sent = s.recent.Extend(s.settings, id, sent)
 	}
 	return sent, result
 }
@@ -53,7 +53,7 @@ func (s *Session) acknowledged(req *kmsg.HeartbeatRequest, sent time.Time, stabl
 	result := lease.ErrRebalancing
 	if stable && s.interpret(req.Generation, nil) == nil {
 		s.mu.Lock()
-		s.trail.Add(req.MemberID, sent)
+		s.recent.Add(req.MemberID, sent)
 		s.mu.Unlock()
 		result = nil
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/request"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
@@ -77,7 +78,7 @@ const (
 // HoldRejoin keeps a revocation from returning to kgo before an imminent Leave. If kgo rejoins first, as it still
 // may on a busy machine, the leave causes another rebalance.
 func (s *Session) HoldRejoin() {
-	if !xsync.Sleep(s.ctx, rejoinHold) {
+	if !xtime.Sleep(s.ctx, rejoinHold) {
 		time.Sleep(cancelHold)
 	}
 }

@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/request"
-	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // fencingGrace is how long a JoinGroup response may lag a later response on another connection.
@@ -57,7 +57,7 @@ func (s *Session) pendingMemberID(ctx context.Context) (id string) {
 		id = s.describeInstance(ctx)
 	}
 	// The coordinator rejects the pending request before it lists a replacement.
-	if !xsync.Sleep(ctx, fencingGrace) || s.pendingJoin.Load() != join {
+	if !xtime.Sleep(ctx, fencingGrace) || s.pendingJoin.Load() != join {
 		return ""
 	}
 	return id

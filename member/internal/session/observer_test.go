@@ -18,10 +18,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/lease"
-	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // The user's requests through the member's client must neither renew nor end its membership.
@@ -297,7 +297,7 @@ func TestTheNewCoordinatorIsFound(t *testing.T) {
 				case err == nil && address == dead:
 					conns <- conn
 				case err != nil && c.drops:
-					xsync.Sleep(ctx, 10*time.Second)
+					xtime.Sleep(ctx, 10*time.Second)
 					err = &net.OpError{Op: "dial", Net: network, Err: os.ErrDeadlineExceeded}
 				}
 				return conn, err

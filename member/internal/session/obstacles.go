@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/events"
-	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // reportObstacles reports what keeps the client from joining for the first time. kgo retries silently
@@ -21,7 +21,7 @@ func (s *Session) reportObstacles(ctx context.Context) {
 	reported := ""
 	took := time.Duration(0)
 	for joined := false; !joined; {
-		if !xsync.Sleep(ctx, max(s.settings.Heartbeat, took)) {
+		if !xtime.Sleep(ctx, max(s.settings.Heartbeat, took)) {
 			return
 		}
 		var err error

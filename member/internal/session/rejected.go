@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/request"
-	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // classicPollInterval is how often a rejected KIP-848 member checks whether a classic rebalance has completed.
@@ -33,7 +33,7 @@ func (s *Session) awaitClassicRebalance() {
 		if !rebalancing && !kerr.IsRetriable(err) {
 			return
 		}
-		if !xsync.Sleep(ctx, classicPollInterval) {
+		if !xtime.Sleep(ctx, classicPollInterval) {
 			return
 		}
 	}

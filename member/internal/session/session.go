@@ -85,13 +85,13 @@ type Session struct {
 
 	pendingJoin atomic.Pointer[kgox.GroupRequest] // the JoinGroup request that awaits its response, or nil
 
-	mu          sync.Mutex     // taken before the keeper's
-	joined      bool           // the member has an assignment, which may be empty
-	lost        error          // why it is out of the group; nil if it is in, or never was
-	obstacle    error          // why it cannot join for the first time
-	unconfirmed error          // why the last heartbeat did not start or resume the lease
-	warnings    xsync.Throttle // about unconfirmed
-	trail       lease.Trail    // kgo's classic heartbeats
+	mu          sync.Mutex             // taken before the keeper's
+	joined      bool                   // the member has an assignment, which may be empty
+	lost        error                  // why it is out of the group; nil if it is in, or never was
+	obstacle    error                  // why it cannot join for the first time
+	unconfirmed error                  // why the last heartbeat did not start or resume the lease
+	warnings    xsync.Throttle         // about unconfirmed
+	recent      lease.RecentHeartbeats // kgo's classic heartbeats
 	rejections  xsync.Throttle
 	duplicate   duplicateDetector
 	broker      brokerTiming

@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/request"
 	"github.com/groupkit/groupkit/member/internal/safecall"
-	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // With KIP-848 the brokers set the session timeout, and the client's never reaches them.
@@ -70,7 +70,7 @@ func (s *Session) readOncePermitted(ctx context.Context) error {
 		if denials == 1 {
 			s.noteUnreadable(fmt.Errorf("allow DESCRIBE_CONFIGS on the group: %w", err), delay)
 		}
-		if !xsync.Sleep(ctx, delay) {
+		if !xtime.Sleep(ctx, delay) {
 			return nil
 		}
 	}

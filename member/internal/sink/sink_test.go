@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/testutil/leaktest"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 	"github.com/groupkit/groupkit/member/membertest"
@@ -222,7 +223,7 @@ func TestSinkDropsRecordsWhoseAckHasEnded(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withStore(t, func(t *testing.T, s *store) {
 				s.reject = func(ctx context.Context, _ []*kgo.Record) error {
-					xsync.Sleep(ctx, 5*time.Second)
+					xtime.Sleep(ctx, 5*time.Second)
 					return ctx.Err()
 				}
 				s.fill(2)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/request"
 	"github.com/groupkit/groupkit/member/internal/xsync"
@@ -39,7 +40,7 @@ type initialSizes struct {
 // Run records the current partition counts, if the member starts at the end. It retries until a broker
 // responds or ctx is canceled.
 func (r *Resolver) Run(ctx context.Context) {
-	for attempt := 1; r.startsAtEnd() && !r.sizes.fetch(ctx) && xsync.Sleep(ctx, xsync.Backoff(attempt)); attempt++ {
+	for attempt := 1; r.startsAtEnd() && !r.sizes.fetch(ctx) && xtime.Sleep(ctx, xsync.Backoff(attempt)); attempt++ {
 	}
 }
 

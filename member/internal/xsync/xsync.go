@@ -46,18 +46,6 @@ func (l *Mutex) TryLock() bool {
 // Unlock implements [sync.Locker].
 func (l *Mutex) Unlock() { <-l.held }
 
-// Sleep waits for d, and returns false if ctx is canceled first.
-func Sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
 // Signal wakes the goroutine that receives from c, whose capacity is 1.
 func Signal(c chan<- struct{}) {
 	select {
