@@ -69,6 +69,7 @@ var imports = map[string]string{
 	"membertest": "github.com/groupkit/groupkit/member/membertest",
 	"os":         "os",
 	"predict":    "github.com/groupkit/groupkit/inspect/predict",
+	"scram":      "github.com/twmb/franz-go/pkg/sasl/scram",
 	"signal":     "os/signal",
 	"slices":     "slices",
 	"slog":       "log/slog",
