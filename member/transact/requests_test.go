@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -176,4 +177,42 @@ func TestHooksSeeTheProducers(t *testing.T) {
 			t.Errorf("got %v clients, connections and transactions, want %v", got, want)
 		}
 	})
+}
+
+// largeWrites counts the requests of more than 1 MiB.
+type largeWrites struct{ atomic.Int64 }
+
+func (w *largeWrites) OnBrokerWrite(_ kgo.BrokerMetadata, _ int16, bytes int, _, _ time.Duration, _ error) {
+	if bytes > 1<<20 {
+		w.Add(1)
+	}
+}
+
+func TestRequestsAreLargeOnlyIfConfigured(t *testing.T) {
+	for name, c := range map[string]struct {
+		opts        []kgo.Opt
+		recordBytes int
+	}{
+		"default":      {nil, 400_000},
+		"request size": {[]kgo.Opt{kgo.BrokerMaxWriteBytes(8 << 20)}, 400_000},
+		"batch size":   {[]kgo.Opt{kgo.ProducerBatchMaxBytes(2 << 20)}, 1_100_000},
+	} {
+		t.Run(name, func(t *testing.T) {
+			test(t, 1, func(t *testing.T, p *pipeline) {
+				p.CreateTopic("wide", 12)
+				if _, err := p.admin().AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "max.message.bytes", Value: new("3000000")}}, "wide"); err != nil {
+					t.Fatal(err)
+				}
+				large := new(largeWrites)
+				opts := append(c.opts, kgo.WithHooks(large), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
+				p.send(12)
+				p.start(config(opts...), func(context.Context, *kgo.Record) ([]*kgo.Record, error) {
+					return []*kgo.Record{{Topic: "wide", Value: make([]byte, c.recordBytes)}}, nil
+				}).WaitCommitted()
+				if want := c.opts != nil; (large.Load() > 0) != want {
+					t.Errorf("got %d large requests; want some: %v", large.Load(), want)
+				}
+			})
+		})
+	}
 }

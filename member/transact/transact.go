@@ -41,7 +41,8 @@ type Transform func(ctx context.Context, record *kgo.Record) ([]*kgo.Record, err
 //
 // The producers take the brokers, security settings, produce and broker hooks, partitioner,
 // compression, batch size and timeouts from Config.Client. They always use acks=all,
-// and flush at once.
+// and flush at once. A request has at most 1 MiB, unless Config.Client sets
+// kgo.BrokerMaxWriteBytes or a batch size.
 //
 // [member.Member.Seek] cannot repeat output: all records before the last committed
 // transaction's offset are skipped.
@@ -141,8 +142,23 @@ func (r *run) check(cfg Config) error {
 	return errors.Join(errs...)
 }
 
+// defaultRequestBytes is the Java producer's max.request.size, and fits kgo's default batch. Each producer has its own
+// pool of request buffers, which the garbage collector empties between transactions, and large ones are slow to regrow.
+const defaultRequestBytes = 1 << 20
+
+// requestBytes returns the size limit of a producer's requests.
+func requestBytes(client *kgo.Client) int32 {
+	for _, opt := range client.Opts() {
+		switch kgox.OptionName(opt) {
+		case "ProducerBatchMaxBytesFn", "BrokerMaxWriteBytes":
+			return kgox.Value[int32](client, kgo.BrokerMaxWriteBytes)
+		}
+	}
+	return defaultRequestBytes
+}
+
 func (r *run) newClient(transactionalID string, hooks ...kgo.Hook) (*kgo.Client, error) {
 	return sideclient.New(r.client, sideclient.ProduceHooks(r.client), kgo.WithHooks(r.brokerHooks...), kgo.WithHooks(hooks...),
-		kgo.TransactionalID(transactionalID), kgo.TransactionTimeout(r.timeout),
+		kgo.TransactionalID(transactionalID), kgo.TransactionTimeout(r.timeout), kgo.BrokerMaxWriteBytes(requestBytes(r.client)),
 		kgo.MetadataMinAge(100*time.Millisecond)) // kgo retries a rejected write only after a metadata refresh
 }

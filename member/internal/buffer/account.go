@@ -15,8 +15,13 @@ func (b *Buffer) NewAccount() Account { return Account{buffer: b} }
 // Room returns how many bytes are left of the partition's share.
 func (a *Account) Room() int64 { return a.buffer.share.Load() - a.bytes }
 
-// IsHalfFull reports whether the partition uses at least half of its share.
-func (a *Account) IsHalfFull() bool { return a.bytes >= a.Room() }
+// MayCollect reports whether the partition may wait for more records before it handles them. Fetching should
+// continue while it does that, so a large share keeps half free. A small share can borrow from the others.
+func (a *Account) MayCollect() bool {
+	share := a.buffer.share.Load()
+	small := min(share, a.buffer.size/8)
+	return a.bytes < max(share/2, small)
+}
 
 // IsFull reports whether fetching has to pause. blocked means that the records wait for the user.
 func (a *Account) IsFull(blocked bool) bool { return a.bytes > a.buffer.limit(blocked) }

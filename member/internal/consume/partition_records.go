@@ -182,8 +182,7 @@ func (p *partition) partialDueLocked(limits batching) time.Time {
 	wait := max(limits.wait, limits.paced().Sub(queued))
 	newest := p.queue.newest()
 	hasBacklog := newest.wire >= limits.backlog && newest.next.Offset < p.fetch.End()
-	// The other half of the share is for the fetches during the transaction.
-	if hasBacklog && !p.queue.memory.IsHalfFull() {
+	if hasBacklog && p.queue.memory.MayCollect() {
 		wait = max(wait, backlogWait)
 	}
 	return queued.Add(wait)
