@@ -27,8 +27,9 @@ type pool struct {
 	active  []*reservation
 	slowAt  time.Time // when a request last took or waited longer than maxWait
 
-	waited      time.Duration // by Urgent requests
-	waitedSince time.Time
+	waited       time.Duration // by Urgent requests
+	waitedSince  time.Time
+	urgentIsSlow bool // the last one took longer than maxWait
 
 	growing  bool // a second connection is connecting
 	refusals int  // of the second connection, in a row
@@ -163,7 +164,7 @@ func (p *pool) noteWait(began time.Time) {
 // grantLocked gives each free connection to the next request.
 func (p *pool) grantLocked() {
 	// A slow Normal request could delay the next heartbeat until the lease has expired.
-	expectsSecond := p.growing && p.refusals == 0
+	expectsSecond := p.growing && p.refusals == 0 && p.urgentIsSlow
 	for _, conn := range p.conns {
 		if slices.ContainsFunc(p.active, func(r *reservation) bool { return r.conn == conn }) {
 			continue
@@ -189,8 +190,14 @@ func (p *pool) finish(r *reservation, err error) {
 	defer p.mu.Unlock()
 	p.waiting = without(p.waiting, r)
 	p.active = without(p.active, r)
-	if r.conn != nil && time.Since(r.began) >= p.maxWait {
-		p.slowAt = time.Now()
+	if r.conn != nil {
+		slow := time.Since(r.began) >= p.maxWait
+		if slow {
+			p.slowAt = time.Now()
+		}
+		if r.priority == Urgent {
+			p.urgentIsSlow = slow
+		}
 	}
 	recovered := len(p.active) == 0 && time.Since(p.slowAt) >= p.channel.settings.Session
 	switch {
@@ -217,6 +224,9 @@ func (p *pool) grow() {
 		return
 	}
 	p.growing = true
+	if time.Since(p.growAt) > p.channel.settings.Session {
+		p.refusals = 0
+	}
 	p.mu.Unlock()
 
 	conn := newBrokerConn(p.channel, p.broker)

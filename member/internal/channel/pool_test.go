@@ -176,3 +176,23 @@ func TestPoolKeepsAConnectionForSlowHeartbeats(t *testing.T) {
 		}
 	})
 }
+
+func TestPoolUsesAFastConnectionWhileTheSecondHangs(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		_, _ = r.heartbeat(t.Context())
+		const took = session / 8
+		r.slowDescribes(took, func(_ *greynet.Conn, key kmsg.Key) {
+			if key == kmsg.ApiVersions {
+				time.Sleep(session)
+			}
+		})
+		defer time.Sleep(2 * session)
+		time.AfterFunc(time.Millisecond, func() { _, _ = r.heartbeat(t.Context()) })
+		for range 2 {
+			began := time.Now()
+			if err := r.describe(session); err != nil || time.Since(began) != took {
+				t.Errorf("got %v after %s, want a response after %s", err, time.Since(began), took)
+			}
+		}
+	})
+}
