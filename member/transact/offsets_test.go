@@ -76,11 +76,13 @@ func TestSecondGroupWithoutAnOffsetLetsTheResetOffsetBeCommitted(t *testing.T) {
 
 func TestSecondGroupDecidesWhetherAMemberThatNeverRanCommits(t *testing.T) {
 	for name, c := range map[string]struct {
-		group   string
-		without []int
+		group      string
+		without    []int
+		unreadable bool
 	}{
-		"it has an offset": {"g.transact", []int{0, 1}},
-		"it has none":      {"other", []int{0, 1, 2, 3, 4}},
+		"it has an offset": {"g.transact", []int{0, 1}, false},
+		"it is unreadable": {"g.transact", []int{0, 1}, true},
+		"it has none":      {"other", []int{0, 1, 2, 3, 4}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			test(t, 1, func(t *testing.T, p *pipeline) {
@@ -92,6 +94,13 @@ func TestSecondGroupDecidesWhetherAMemberThatNeverRanCommits(t *testing.T) {
 					t.Fatal(err)
 				}
 				time.Sleep(10 * time.Second)
+				if c.unreadable {
+					p.Fake().ControlKey(int16(kmsg.OffsetFetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
+						resp := req.ResponseKind().(*kmsg.OffsetFetchResponse)
+						resp.Groups = []kmsg.OffsetFetchResponseGroup{{Group: c.group, ErrorCode: kerr.UnknownServerError.Code}}
+						return resp, nil, true
+					})
+				}
 				if err := m.Close(t.Context()); err != nil {
 					t.Fatal(err)
 				}

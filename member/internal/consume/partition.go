@@ -48,9 +48,10 @@ type partition struct {
 	wake chan struct{} // capacity 1: the worker has something to check
 	over chan struct{} // closed when the phase is no longer open
 
-	mu    sync.Mutex
-	phase phase
-	last  *worker // nil before the first
+	mu     sync.Mutex
+	phase  phase
+	last   *worker // nil before the first
+	hadRun bool    // whether a run has said if it is that of transact
 
 	// With an OpenFunc; see drivenPartition.
 	binding  binding

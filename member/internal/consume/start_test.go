@@ -15,14 +15,14 @@ import (
 func TestALateStartOffsetDoesNotSkipPolledRecords(t *testing.T) {
 	for _, polled := range []bool{false, true} {
 		p := &partition{offsets: newOffsetTracker()}
-		first := &startQuery{of: p, committed: unknownOffset}
+		first := &startQuery{partition: p, committed: unknownOffset}
 		first.register()
 		want := int64(9)
 		if polled {
 			want = 5
 			p.offsets.position, p.offsets.unresolved = kgo.EpochOffset{Epoch: -1, Offset: want}, nil
 		}
-		late := &startQuery{of: p, committed: unknownOffset, repeats: first}
+		late := &startQuery{partition: p, committed: unknownOffset, repeats: first}
 		late.apply(start.Result{Outcome: start.Resolved, Offset: kgo.EpochOffset{Epoch: -1, Offset: 9}, End: 9}, false)
 		if p.offsets.position.Offset != want {
 			t.Errorf("polled %t: the position is %d, want %d", polled, p.offsets.position.Offset, want)
@@ -78,7 +78,7 @@ func TestTheOffsetOfStartIsValidatedInsteadOfTheCommit(t *testing.T) {
 				log, p := &logOf{Log: kgox.Log{Start: 20, End: 40}, resets: !stop}, f.assign(1, 0)
 				f.cfg.Starts, f.Consumer.run = log, &Run{open: func(context.Context, topicPartition) (PartitionHandler, error) { return nil, nil }}
 				p.offsets.setMetadata(c.metadata)
-				f.starts.resolve(t.Context(), []*startQuery{{of: p, offset: kgo.NewOffset().At(c.committed), committed: at(c.committed)}})
+				f.starts.resolve(t.Context(), []*startQuery{{partition: p, offset: kgo.NewOffset().At(c.committed), committed: at(c.committed)}})
 				if got := p.Offsets().Committed.Offset; got != c.committed {
 					t.Errorf("%s, stop %t: got committed offset %d for the fencing token, want %d", name, stop, got, c.committed)
 				}
@@ -107,7 +107,7 @@ func TestARevocationDuringStartDoesNotStopAtTheOverriddenCommit(t *testing.T) {
 	withConsumer(t, Options{StopOnOutOfRange: true}, func(t *testing.T, f *fixture) {
 		p := f.assign(1, 0)
 		f.cfg.Starts = &logOf{Log: kgox.Log{Start: 20, End: 40}}
-		f.starts.resolve(t.Context(), []*startQuery{{of: p, offset: kgo.NewOffset().At(10), committed: at(10)}})
+		f.starts.resolve(t.Context(), []*startQuery{{partition: p, offset: kgo.NewOffset().At(10), committed: at(10)}})
 		p.setPhase(draining, nil)
 		f.starts.startFrom(t.Context(), p, 22)
 		if err, position := p.isOutOfRange(), p.Offsets().Position.Offset; err != nil || position >= 0 {

@@ -2,7 +2,10 @@ package start
 
 import (
 	"context"
+	"errors"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
@@ -11,21 +14,31 @@ import (
 	"github.com/groupkit/groupkit/member/internal/request"
 )
 
-// HasTransacted reports whether the member could use transact.Run, and that has committed offsets for its group.
-// It returns false if the request fails.
-func (r *Resolver) HasTransacted(ctx context.Context) bool {
+// MayHaveTransacted reports whether the member could use transact.Run, and that has committed offsets for its group.
+// It returns true if the request fails, unless the member may not read those offsets.
+func (r *Resolver) MayHaveTransacted(ctx context.Context) bool {
 	if kgox.IsolationOf(r.client) != kgox.ReadCommitted {
 		return false
 	}
 	client, err := sideclient.New(r.client) // the member's hooks expect requests only for its own group
 	if err != nil {
-		return false
+		return true
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(ctx, request.ListTimeout)
+	timeout := request.ListTimeout
+	if deadline, ok := ctx.Deadline(); ok { // the final commit follows
+		timeout = min(timeout, time.Until(deadline)/3)
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	req := kmsg.NewPtrOffsetFetchRequest()
 	req.Group = r.channel.Settings().Group + memberbytes.TransactSuffix
 	resp, err := req.RequestWith(ctx, client)
-	return err == nil && len(resp.Topics) > 0
+	if err == nil {
+		err = kerr.ErrorForCode(resp.ErrorCode)
+	}
+	if errors.Is(err, kerr.GroupIDNotFound) || errors.Is(err, kerr.GroupAuthorizationFailed) {
+		return false
+	}
+	return err != nil || len(resp.Topics) > 0
 }
