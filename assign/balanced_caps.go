@@ -148,7 +148,8 @@ func (c *caps) findShortage(kinds []kind) *shortage {
 	for k := range kinds {
 		s.deficit += kinds[k].size
 	}
-	if s.deficit -= n.Solve(0, 1); s.deficit == 0 {
+	s.deficit -= n.Solve(0, 1)
+	if s.deficit == 0 {
 		return nil
 	}
 	for m, in := range n.ReachableFrom(0)[2+len(kinds):] {

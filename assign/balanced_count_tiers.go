@@ -175,7 +175,8 @@ func placeTier(kinds []kind, t tier, members int, allowed shares, room []int32) 
 		return false // a member would get less than the tier's share
 	}
 	x.widen(n)
-	if sent += n.Solve(source, sink); sent < total {
+	sent += n.Solve(source, sink)
+	if sent < total {
 		return false
 	}
 	for _, c := range cells {
@@ -292,7 +293,8 @@ func (t tier) cut(kinds []kind, members int, room []int32) (one, other tier, spl
 		return t.divide(n.Reaching(sink), 2)
 	}
 	x.widen(n)
-	if sent += n.Solve(source, sink); sent < total {
+	sent += n.Solve(source, sink)
+	if sent < total {
 		return t.divide(n.ReachableFrom(source), 2)
 	}
 	return tier{}, tier{}, false

@@ -12,6 +12,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/problem"
+	"github.com/groupkit/groupkit/internal/median"
 )
 
 // clockTolerance is the largest difference between clocks that polling delays and batching can explain.
@@ -70,7 +71,7 @@ func (c *clocks) compareWithLog(polled, logged []explain.Observation, written ma
 		}
 	}
 	if len(ahead) > 0 {
-		if skew := median(ahead); skew.Abs() > clockTolerance {
+		if skew := median.Upper(ahead, 0); skew.Abs() > clockTolerance {
 			c.coordinator = skew
 		}
 		return
@@ -81,15 +82,10 @@ func (c *clocks) compareWithLog(polled, logged []explain.Observation, written ma
 		}
 	}
 	if c.atLeast && len(c.producers) > 0 {
-		if skew := median(slices.Collect(maps.Values(c.producers))); skew >= c.coordinator-clockTolerance {
+		if skew := median.Upper(slices.Collect(maps.Values(c.producers)), 0); skew >= c.coordinator-clockTolerance {
 			c.coordinator, c.atLeast = skew, false // two clocks agree that the local clock is behind
 		}
 	}
-}
-
-func median(all []time.Duration) time.Duration {
-	slices.Sort(all)
-	return all[len(all)/2]
 }
 
 // warnings reports the clocks that disagree.
@@ -121,7 +117,7 @@ func (c *clocks) warnings(group string) (all []Problem) {
 	if len(names) > 0 {
 		all = append(all, Problem{
 			Code: CodeClockSkew, Target: names[0],
-			Message: fmt.Sprintf("the timestamps of new records in %s are %s their arrival, so waiting times may be inaccurate; unless they are event times, check the producer's clock and the local clock", problem.FewOf(names), describe(median(skews))),
+			Message: fmt.Sprintf("the timestamps of new records in %s are %s their arrival, so waiting times may be inaccurate; unless they are event times, check the producer's clock and the local clock", problem.FewOf(names), describe(median.Upper(skews, 0))),
 		})
 	}
 	return all

@@ -324,7 +324,8 @@ func (in *Inspector) describeUnlisted(ctx context.Context, groups []string, brok
 				reported = true
 			}
 		}
-		if groups = found; len(groups) == 0 {
+		groups = found
+		if len(groups) == 0 {
 			return
 		}
 	}

@@ -17,11 +17,13 @@ func lagWarnings(group string, lag *GroupLag) []Problem {
 		switch {
 		case row.Committed == nil, row.Unsubscribed:
 		case row.Lost > 0:
-			if lost++; lostIn == nil || row.Lost > lostIn.Lost {
+			lost++
+			if lostIn == nil || row.Lost > lostIn.Lost {
 				lostIn = row
 			}
 		case row.isBeyondEnd():
-			if beyond++; beyondIn == nil {
+			beyond++
+			if beyondIn == nil {
 				beyondIn = row
 			}
 		}

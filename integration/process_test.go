@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"strings"
 	"sync"
 	"syscall"
@@ -109,9 +108,6 @@ func runProcess() {
 // A process is a consumer in a child process.
 type process struct {
 	*subprocess.Process
-	command *exec.Cmd
-	stdin   io.Closer
-	exited  <-chan struct{}
 
 	mu       sync.Mutex
 	member   string
@@ -142,9 +138,6 @@ func startProcessOf(t *testing.T, config processConfig) *process {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.command = command
-	p.stdin = p.Stdin
-	p.exited = p.Exited()
 	t.Cleanup(func() {
 		if killed := p.Stop(harness.Patience); killed {
 			t.Errorf("process %d did not exit, and was killed", p.PID())

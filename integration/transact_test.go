@@ -121,7 +121,7 @@ func outputIsExactlyOnce(t *testing.T, c *cluster.Cluster) {
 		})
 	}
 	signal := func(p *process, s syscall.Signal) {
-		if err := p.command.Process.Signal(s); err != nil {
+		if err := p.Signal(s); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -133,7 +133,7 @@ func outputIsExactlyOnce(t *testing.T, c *cluster.Cluster) {
 	catchUp("the start")
 	processes[0].kill(t)
 	signal(processes[1], syscall.SIGSTOP)
-	defer processes[1].command.Process.Signal(syscall.SIGCONT)
+	defer processes[1].Signal(syscall.SIGCONT)
 	start()
 	harness.WaitStable(t, c, group, from, 2, partitions)
 	catchUp("a crash and a pause")
@@ -160,8 +160,8 @@ func outputIsExactlyOnce(t *testing.T, c *cluster.Cluster) {
 			t.Fatal(err)
 		}
 	}
-	processes[2].stdin.Close() // a graceful shutdown
-	<-processes[2].exited
+	processes[2].Stdin.Close() // a graceful shutdown
+	<-processes[2].Exited()
 	stopProducing()
 	catchUp("all faults")
 	harness.Eventually(t, "the group commits all input", func() (bool, string) {

@@ -116,7 +116,7 @@ func TestTransactionsCopyEachRecordOnceThoughTheLeaderIsKilled(t *testing.T) {
 			leader.kill(t) // records are waiting, so it is in a transaction
 			// Its open transaction blocks the successor's offset fetch until the transactional ID
 			// is taken over, as a restarted process would do.
-			replacement := harness.NewClient(t, c, kgo.TransactionalID(transactionalID(group, leader.command.Process.Pid)))
+			replacement := harness.NewClient(t, c, kgo.TransactionalID(transactionalID(group, leader.PID())))
 			if _, _, err := replacement.ProducerID(t.Context()); err != nil {
 				t.Fatal(err)
 			}

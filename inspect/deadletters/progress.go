@@ -52,8 +52,8 @@ func (p progress) metadata() string {
 	}
 	var text []byte
 	for _, m := range []progressMetadata{{p.run, p.filter, p.maxReplays, p.skipped, ahead}, {Run: p.run, Ahead: ahead}, {Run: p.run}} {
-		text, _ = json.Marshal(m)
-		if len(text) <= maxMetadataBytes { // cannot fail for parsed values
+		text, _ = json.Marshal(m) // cannot fail for parsed values
+		if len(text) <= maxMetadataBytes {
 			break
 		}
 	}
@@ -72,7 +72,7 @@ func progressFrom(next int64, metadata string) progress {
 		if size <= 0 || offset+int64(distance) < offset {
 			return p
 		}
-		offset = offset + int64(distance)
+		offset += int64(distance)
 		rest = rest[size:]
 		p.ahead = append(p.ahead, offset)
 	}

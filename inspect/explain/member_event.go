@@ -120,7 +120,7 @@ func (s *MemberEvent) isWarning() bool {
 	return strings.HasPrefix(level, "warn") || strings.HasPrefix(level, "error")
 }
 
-// isLoss reports whether an error put the member out of the group.
+// isLoss reports whether an error evicted the member from the group.
 func (s *MemberEvent) isLoss() bool {
 	return s.Error != "" && (s.Kind == eventLost || s.Kind == eventFenced)
 }

@@ -3,8 +3,10 @@ package live
 import (
 	"context"
 	"maps"
+	"slices"
 
 	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/internal/median"
 )
 
 // lag weights each partition by the group's lag in records, counted from the
@@ -31,7 +33,7 @@ func (r *reader) lag(ctx context.Context, g *Group) bool {
 	}
 	fill(g.Problem, weights, func(topic string, unknown []int32) float64 {
 		r.warn(inspect.CodeNoLeader, topic, "the lag is unknown in %d partitions of the topic %q, such as %d, which has no leader or was not reported by the brokers; they are weighted with the topic's median", len(unknown), topic, unknown[0])
-		return median(maps.Values(weights[topic]), 1)
+		return median.Upper(slices.Collect(maps.Values(weights[topic])), 1)
 	})
 	if dropIfZero(g.Problem) {
 		r.warn(CodeNotPlannable, g.Seen.Group, "the group %q has no lag, so all partitions have equal weight", g.Seen.Group)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/internal/median"
 )
 
 // percent scales the weights, which AutoBalance expresses as fractions of a typical member.
@@ -40,7 +41,7 @@ func (r *reader) applyLoad(g *Group, described inspect.Group) {
 			capacities[m.ID] = *m.Load.Capacity
 		}
 	}
-	typical := median(maps.Values(capacities), 1)
+	typical := median.Upper(slices.Collect(maps.Values(capacities)), 1)
 
 	var all []float64
 	weights := weigh(described.Lag.Partitions, func(p *inspect.PartitionLag) (float64, bool) {
@@ -53,10 +54,10 @@ func (r *reader) applyLoad(g *Group, described inspect.Group) {
 	if len(all) == 0 {
 		return
 	}
-	overall := median(slices.Values(all), 0)
+	overall := median.Upper(slices.Clone(all), 0)
 	fill(g.Problem, weights, func(topic string, unknown []int32) float64 {
 		r.warn(CodeNotPlannable, topic, "no load is reported for %d partitions of the topic %q, such as %d; they get the median weight", len(unknown), topic, unknown[0])
-		return median(maps.Values(weights[topic]), overall)
+		return median.Upper(slices.Collect(maps.Values(weights[topic])), overall)
 	})
 	if dropIfZero(g.Problem) {
 		r.warn(CodeNotPlannable, g.Seen.Group, "the group %q is idle, so all partitions have equal weight", g.Seen.Group)
@@ -74,7 +75,7 @@ func (r *reader) applyLoad(g *Group, described inspect.Group) {
 	for _, m := range g.Problem.Members {
 		declared = append(declared, m.EffectiveCapacity())
 	}
-	usual := median(slices.Values(declared), 1)
+	usual := median.Upper(slices.Clone(declared), 1)
 	for i := range g.Problem.Members { // both kinds of capacity are relative to a typical member
 		m := &g.Problem.Members[i]
 		if capacity, known := capacities[m.ID]; known {

@@ -1,7 +1,6 @@
 package live
 
 import (
-	"iter"
 	"slices"
 
 	"github.com/groupkit/groupkit/assign"
@@ -45,14 +44,6 @@ func fill(g assign.Group, weights knownWeights, estimate func(topic string, unkn
 			}
 		}
 	}
-}
-
-// median returns the upper median of values, or fallback if there are none.
-func median(values iter.Seq[float64], fallback float64) float64 {
-	if sorted := slices.Sorted(values); len(sorted) > 0 {
-		return sorted[len(sorted)/2]
-	}
-	return fallback
 }
 
 // dropIfZero removes the weights of g if all are zero, and reports whether it did.

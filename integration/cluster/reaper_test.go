@@ -17,6 +17,8 @@ import (
 
 	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/client"
+
+	"github.com/groupkit/groupkit/integration/internal/subprocess"
 )
 
 // held is a child process that starts a cluster; see holdCluster.
@@ -45,16 +47,11 @@ func hold(ctx context.Context, t *testing.T, engine *engine) *held {
 	}
 	defer stderr.Close()
 	h.command.Stderr = stderr
-	stdout, err := h.command.StdoutPipe()
+	stdin, stdout, err := subprocess.Open(h.command)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if h.stdin, err = h.command.StdinPipe(); err != nil {
-		t.Fatal(err)
-	}
-	if err := h.command.Start(); err != nil {
-		t.Fatal(err)
-	}
+	h.stdin = stdin
 	t.Cleanup(func() {
 		_ = h.command.Process.Kill() // it has exited unless the test failed
 		if output, err := os.ReadFile(stderr.Name()); err == nil && t.Failed() {

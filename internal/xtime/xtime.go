@@ -17,3 +17,19 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 		return false
 	}
 }
+
+// SleepOrStop waits for d or until stop is closed, and reports whether stop is still open.
+func SleepOrStop(d time.Duration, stop <-chan struct{}) bool {
+	if d > 0 {
+		select {
+		case <-time.After(d):
+		case <-stop:
+		}
+	}
+	select {
+	case <-stop:
+		return false
+	default:
+		return true
+	}
+}

@@ -21,9 +21,9 @@ var errNotCommitted = errors.New("the transaction failed")
 // A handler is the member.PartitionHandler of one input partition.
 type handler struct {
 	*run
-	offsets offsetStore
-	turn    turn
-	limit   sizeLimit
+	offsets     offsetStore
+	reservation reservation
+	limit       sizeLimit
 
 	producer *producer // nil after a failure
 	stored   position  // in the second group; current as long as the producer is not fenced
@@ -31,10 +31,10 @@ type handler struct {
 
 func newHandler(r *run, partition member.Partition, topicID [16]byte) *handler {
 	return &handler{
-		run:     r,
-		offsets: offsetStore{group: r.group, partition: partition, topicID: topicID, clusterID: r.clusterID},
-		turn:    turn{pacer: r.pacer},
-		limit:   math.MaxInt,
+		run:         r,
+		offsets:     offsetStore{group: r.group, partition: partition, topicID: topicID, clusterID: r.clusterID},
+		reservation: reservation{pacer: r.pacer},
+		limit:       math.MaxInt,
 	}
 }
 
@@ -87,7 +87,7 @@ func (h *handler) Close(context.Context, error) error {
 func (h *handler) Handle(ctx context.Context, records []*kgo.Record) error {
 	call := callstate.Of(ctx)
 	call.Transacted.Store(true)
-	call.NextDue = h.turn.due
+	call.NextDue = h.reservation.due
 	if h.producer == nil {
 		if err := h.connect(ctx); err != nil {
 			return callstate.Blameless(err)
@@ -163,7 +163,7 @@ func (h *handler) commit(ctx context.Context, b batch) error {
 	if len(b.output) == 0 {
 		return nil
 	}
-	h.turn.use()
+	h.reservation.use()
 	began := time.Now()
 	if err := h.producer.commit(ctx, b.output, b.next); err != nil {
 		return h.abort(ctx, b, err)

@@ -33,24 +33,24 @@ func (p *pacer) reserve() time.Time {
 	return p.last
 }
 
-// A turn is one partition's reservation. Only the partition's goroutine uses it.
-type turn struct {
+// A reservation is one partition's next start time. Only the partition's goroutine uses it.
+type reservation struct {
 	pacer *pacer
 	at    time.Time // zero without a reservation
 }
 
 // due returns when the partition's next transaction should start.
-func (t *turn) due() time.Time {
-	if t.at.IsZero() {
-		t.at = t.pacer.reserve()
+func (r *reservation) due() time.Time {
+	if r.at.IsZero() {
+		r.at = r.pacer.reserve()
 	}
-	return t.at
+	return r.at
 }
 
 // use notes that a transaction starts. A full batch starts early and keeps the reservation, or a
 // backlog would reserve ever further ahead, and delay the other partitions.
-func (t *turn) use() {
-	if !t.at.After(time.Now()) {
-		t.at = time.Time{}
+func (r *reservation) use() {
+	if !r.at.After(time.Now()) {
+		r.at = time.Time{}
 	}
 }

@@ -143,8 +143,8 @@ func groupIn(record *watch.GroupRecord) *watch.Group {
 	return &watch.Group{Group: record.Group, Type: "classic", State: "Stable", Assignor: record.Protocol, Members: record.Members}
 }
 
-// markIfEmptied is a group whose only member has left.
-func markIfEmptied() Content {
+// emptiedGroup is a group whose only member has left.
+func emptiedGroup() Content {
 	i := newIncident(6, memberOf("orders-0", 1))
 	i.wait(time.Minute)
 	i.remove(0)

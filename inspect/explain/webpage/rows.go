@@ -167,7 +167,7 @@ func (r *row) describe(t *explain.Timeline) {
 		var longest time.Duration
 		for _, e := range r.client.Events {
 			if e.Kind == kind {
-				n = n + 1
+				n++
 				last = e
 				longest = max(longest, e.To.Sub(e.From))
 			}

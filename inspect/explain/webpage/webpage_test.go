@@ -24,7 +24,7 @@ func contents() map[string]Content {
 	return map[string]Content{
 		"a crowd": crowd(), "hostile names": hostile(), "a calm group": one.content("orders"),
 		"no timeline": alone, "nothing": {}, "nothing seen": {Diagnosis: explain.Replay("orders", nil, explain.Limits{}, explain.Period{})},
-		"hidden": hidden(), "deserted": markIfEmptied(),
+		"hidden": hidden(), "deserted": emptiedGroup(),
 	}
 }
 
@@ -281,7 +281,7 @@ func TestScale(t *testing.T) {
 }
 
 func TestADesertedGroupIsNotBlamedOnItsRebalances(t *testing.T) {
-	page := render(t, markIfEmptied())
+	page := render(t, emptiedGroup())
 	if !strings.Contains(page, "has had no members for") || strings.Contains(strings.ToLower(page), "accounts for") {
 		t.Errorf("the page should say that the group has no members, and not that this accounts for rebalances:\n%s", page)
 	}

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // A Conn is a connection between a client and a broker.
@@ -108,7 +110,7 @@ func (c *Conn) serve(broker Broker) {
 	l := c.link
 	for {
 		p, ok := c.up.next()
-		if !ok || !sleep(time.Until(p.due), c.broken) || !l.up.transmit(len(p.frame), c.broken) || !c.Up.Wait(c.broken) || !l.Up.Wait(c.broken) {
+		if !ok || !xtime.SleepOrStop(time.Until(p.due), c.broken) || !l.up.transmit(len(p.frame), c.broken) || !c.Up.Wait(c.broken) || !l.Up.Wait(c.broken) {
 			return
 		}
 		if c.droppedBy(p.due) || !c.admit(p.key) {
@@ -117,7 +119,7 @@ func (c *Conn) serve(broker Broker) {
 		l.mu.Lock()
 		service := l.service[c.Address]
 		l.mu.Unlock()
-		if !sleep(service, l.alive.Done()) {
+		if !xtime.SleepOrStop(service, l.alive.Done()) {
 			return
 		}
 		if p.frame = broker.Serve(p.frame); p.frame == nil {
@@ -141,7 +143,7 @@ func (c *Conn) admit(key kmsg.Key) bool {
 	}
 	before := c.Dropped()
 	onRequest(c, key)
-	return c.Dropped() == before && sleep(0, c.broken)
+	return c.Dropped() == before && xtime.SleepOrStop(0, c.broken)
 }
 
 // deliver passes responses to the client.
@@ -157,7 +159,7 @@ func (c *Conn) deliver() {
 	}()
 	for {
 		p, ok := c.down.next()
-		if !ok || !sleep(time.Until(p.due), c.broken) {
+		if !ok || !xtime.SleepOrStop(time.Until(p.due), c.broken) {
 			return
 		}
 		if c.Dropped() || !c.client.open() { // uses no bandwidth

@@ -3,6 +3,8 @@ package greynet
 import (
 	"sync"
 	"time"
+
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // A Gate stalls traffic for a while. The zero value is open.
@@ -50,7 +52,7 @@ func (g *Gate) Wait(gone <-chan struct{}) bool {
 		released := g.released
 		g.mu.Unlock()
 		if held <= 0 {
-			return sleep(0, gone)
+			return xtime.SleepOrStop(0, gone)
 		}
 		select {
 		case <-time.After(held):
@@ -99,21 +101,5 @@ func (w *wire) turn(size int, gone <-chan struct{}) (part int, ok bool) {
 	wait := max(0, time.Until(w.free)) + time.Duration(part)*time.Second/time.Duration(w.bandwidth)
 	w.free = time.Now().Add(wait)
 	w.mu.Unlock()
-	return part, sleep(wait, gone)
-}
-
-// sleep waits for d, and reports whether gone is still open.
-func sleep(d time.Duration, gone <-chan struct{}) bool {
-	if d > 0 {
-		select {
-		case <-time.After(d):
-		case <-gone:
-		}
-	}
-	select {
-	case <-gone:
-		return false
-	default:
-		return true
-	}
+	return part, xtime.SleepOrStop(wait, gone)
 }

@@ -32,6 +32,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // dialTimeout is that of kgo's default dialer. kgo sets no timeout for a custom one.
@@ -104,7 +106,7 @@ func (l *Link) Dial(ctx context.Context, network, address string) (net.Conn, err
 	c := newConn(l, l.counts.Dials, address)
 	l.mu.Unlock()
 	c.logf("dial")
-	if !sleep(l.delay()+l.delay(), ctx.Done()) || !l.Up.Wait(ctx.Done()) {
+	if !xtime.SleepOrStop(l.delay()+l.delay(), ctx.Done()) || !l.Up.Wait(ctx.Done()) {
 		return nil, ctx.Err()
 	}
 	broker, err := l.connect(ctx, c)

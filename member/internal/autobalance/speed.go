@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/median"
 	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
@@ -115,7 +116,7 @@ func typicalSlots(writers []*writer) float64 {
 			known = append(known, w.newest.slots)
 		}
 	}
-	return cmp.Or(median(known), highest)
+	return cmp.Or(median.Upper(known, 0), highest)
 }
 
 // compareWithin adds the evidence of one topic, if its partitions cost about the same on each member.
@@ -145,7 +146,7 @@ func (s *speeds) compareWithin(parts []partition) {
 	if freedom < 2 || spread > square(similarCost) {
 		return
 	}
-	level := median(levels)
+	level := median.Upper(levels, 0)
 	for id, m := range byWriter {
 		w := s.writers[id]
 		precision := 1 / ((spread+m.noise/m.weight)/m.count + square(0.01))
@@ -170,7 +171,7 @@ func solve(writers []*writer) {
 			gaps[i] = w.speed - w.prior
 		}
 	}
-	typical := median(gaps)
+	typical := median.Upper(gaps, 0)
 	for i, w := range writers {
 		gap := w.speed - w.prior - typical
 		if math.Abs(gap) < max(minSpeedGap, 2*errs[i]) {
@@ -186,21 +187,12 @@ func declaredCapacities(members []assign.Member) map[string]float64 {
 	for i := range members {
 		all[i] = members[i].EffectiveCapacity()
 	}
-	typical := median(all)
+	typical := median.Upper(all, 0)
 	declared := make(map[string]float64, len(members))
 	for i := range members {
 		declared[members[i].ID] = min(max(members[i].EffectiveCapacity()/typical, 1e-6), 1e6)
 	}
 	return declared
-}
-
-// median sorts values, and returns the upper median, or 0 if there are none.
-func median(values []float64) float64 {
-	if len(values) == 0 {
-		return 0
-	}
-	slices.Sort(values)
-	return values[len(values)/2]
 }
 
 func square(x float64) float64 { return x * x }

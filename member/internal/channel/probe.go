@@ -24,7 +24,7 @@ func (c *Channel) Probe(broker kgo.BrokerMetadata, confirm func() bool) {
 	})
 }
 
-// hasDropped reports whether the open connection of conn gets no response, although a later one does.
+// hasDropped reports whether conn's socket gets no response, although the broker accepts a new connection.
 func (c *Channel) hasDropped(conn *brokerConn) bool {
 	began := time.Now()
 	old := conn.socket()

@@ -46,7 +46,11 @@ func (g *Group) autoBalance(t *term, s kgox.Settings) {
 		}
 		if err == nil {
 			failures = 0
-		} else if failures++; ctx.Err() == nil && failures&(failures-1) == 0 { // ever less often
+			continue
+		}
+		failures++
+		isPowerOfTwo := failures&(failures-1) == 0 // report ever less often
+		if ctx.Err() == nil && isPowerOfTwo {
 			t.Emit(events.Event{Kind: events.LoadUnknown, Err: fmt.Errorf("cannot determine the load: %w", err)})
 		}
 	}

@@ -74,7 +74,7 @@ func handleByKey(t *testing.T, random *rand.Rand) {
 				ex.chain.Handle(ex.number + 1)
 			}
 			ex.unclaim()
-			p.keys.rest(ex)
+			p.keys.markIdle(ex)
 		}
 		if position := p.Offsets().Position; oldest() > 0 && position.Offset != oldest() {
 			t.Fatalf("got position %d, want %d", position.Offset, oldest())

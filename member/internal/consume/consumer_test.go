@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"slices"
-	"sync"
 	"testing"
 	"time"
 
@@ -13,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/internal/testutil/leaktest"
 	"github.com/groupkit/groupkit/internal/xtime"
@@ -34,9 +33,7 @@ type fixture struct {
 	p         *partition
 	lease     *lease.Lease
 	suspended error
-
-	mu      sync.Mutex
-	emitted []events.Event
+	emitted   capture.Events[events.Event]
 }
 
 var errPanicked = errors.New("panicked")
@@ -56,11 +53,7 @@ func withConsumer(t *testing.T, o Options, test func(*testing.T, *fixture)) {
 			Commits: commit.New(commit.Config{Channel: ch, Strays: new(commit.StrayWatch)}),
 			Budget:  shutdown.NewBudget(time.Minute), Logger: logger,
 			Panicked: func(string, any) error { return errPanicked },
-			Events: events.New(events.Config{Logger: logger, OnEvent: func(e events.Event) {
-				f.mu.Lock()
-				defer f.mu.Unlock()
-				f.emitted = append(f.emitted, e)
-			}}),
+			Events:   events.New(events.Config{Logger: logger, OnEvent: f.emitted.Add}),
 		})
 		f.p = f.assign(0, 2)
 		test(t, f)
@@ -110,9 +103,7 @@ func (p *partition) handled(n int) (resume bool) {
 }
 
 func (f *fixture) eventsOf(kind events.Kind) []events.Event {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(f.emitted), func(e events.Event) bool { return e.Kind != kind })
+	return f.emitted.Where(func(e events.Event) bool { return e.Kind == kind })
 }
 
 func succeed(context.Context, []*kgo.Record) error { return nil }

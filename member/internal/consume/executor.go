@@ -310,7 +310,8 @@ func (ex *executor) noteRetry(number int64, f *failure) {
 func (ex *executor) evict() (c *call, first bool) {
 	ex.partition.mu.Lock()
 	defer ex.partition.mu.Unlock()
-	if first = ex.call != nil && !ex.call.evicted; first {
+	first = ex.call != nil && !ex.call.evicted
+	if first {
 		ex.call.evicted = true
 		ex.partition.gate.evict()
 	}

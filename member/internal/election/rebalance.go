@@ -56,7 +56,8 @@ func (e *Election) joinAndSync(ctx context.Context) error {
 	renewLater := false // Redpanda rejects heartbeats, and renews no session, before the leader's SyncGroup
 	if !leads {
 		err := e.renewSession(ctx, joined)
-		if renewLater = errors.Is(err, errRejoin); err != nil && !renewLater {
+		renewLater = errors.Is(err, errRejoin)
+		if err != nil && !renewLater {
 			return err
 		}
 	}

@@ -3,7 +3,6 @@ package fetch
 import (
 	"context"
 	"sync"
-	"time"
 
 	"github.com/groupkit/groupkit/member/internal/buffer"
 	"github.com/groupkit/groupkit/member/internal/xsync"
@@ -74,14 +73,4 @@ func (p *Poller) startHelpers() {
 func (p *Poller) Wait() {
 	p.helpers.Wait()
 	p.recovery.helpers.Wait()
-}
-
-// sleep waits for d, and returns false if halted is closed first.
-func sleep(d time.Duration, halted <-chan struct{}) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-halted:
-		return false
-	}
 }

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // rewindInterval is the least time between two rewinds, each of which cancels kgo's fetches.
@@ -32,7 +34,7 @@ func (f *Fetcher) rewindTrimmed(halted <-chan struct{}) {
 			return
 		}
 		f.polls.between(func() { f.rewind(renew) })
-		if !sleep(rewindInterval, halted) {
+		if !xtime.SleepOrStop(rewindInterval, halted) {
 			return
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
@@ -58,7 +59,7 @@ func (f *Fetcher) wakeAssigned(halted <-chan struct{}) {
 		select {
 		case a := <-f.assignments:
 			for check := range wakeChecks {
-				if !sleep(wakeDelay<<max(check-1, 0), halted) {
+				if !xtime.SleepOrStop(wakeDelay<<max(check-1, 0), halted) {
 					return
 				}
 				f.restartIfDelayed(&a)
@@ -127,7 +128,7 @@ func (f *Fetcher) canReconnect(b broker) bool {
 
 // wakeResumed cancels the fetches that resumed partitions wait for. It returns false if halted is closed.
 func (f *Fetcher) wakeResumed(halted <-chan struct{}) bool {
-	if !sleep(wakeDelay, halted) {
+	if !xtime.SleepOrStop(wakeDelay, halted) {
 		return false
 	}
 	starved, leader := f.resumptions.starved()
@@ -141,7 +142,7 @@ func (f *Fetcher) wakeResumed(halted <-chan struct{}) bool {
 	if f.canReconnect(leader) {
 		f.polls.between(f.restartStarved)
 	}
-	return sleep(toleratedWait, halted)
+	return xtime.SleepOrStop(toleratedWait, halted)
 }
 
 func (f *Fetcher) restartStarved() {

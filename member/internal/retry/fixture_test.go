@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/events"
@@ -22,13 +23,13 @@ import (
 
 // A fixture is a cluster in virtual time with a Writer.
 type fixture struct {
-	*Writer // set by start
-	t       *testing.T
-	kafka   *kafkatest.Cluster
+	*Writer  // set by start
+	t        *testing.T
+	kafka    *kafkatest.Cluster
+	reported capture.Events[events.Event]
 
-	mu       sync.Mutex
-	reported []events.Event
-	log      strings.Builder
+	mu  sync.Mutex
+	log strings.Builder
 }
 
 // onCluster runs a test on a cluster that has one broker, unless opts say otherwise.
@@ -45,11 +46,7 @@ func runOnCluster(t *testing.T, name string, test func(*testing.T, *fixture), op
 
 // start runs a Writer until the test ends, and lets it check its topics.
 func (f *fixture) start(cfg *Config, opts ...kgo.Opt) {
-	emitter := events.New(events.Config{Logger: slog.New(slog.DiscardHandler), OnEvent: func(e events.Event) {
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		f.reported = append(f.reported, e)
-	}})
+	emitter := events.New(events.Config{Logger: slog.New(slog.DiscardHandler), OnEvent: f.reported.Add})
 	f.Writer = NewWriter(*cfg, f.kafka.NewClient(f.t, opts...), emitter, slog.New(slog.NewTextHandler(f, nil)))
 	var running sync.WaitGroup
 	running.Go(func() { f.Run(f.t.Context()) })
@@ -76,10 +73,8 @@ func (f *fixture) wantWarning(text string, want bool) {
 // wantReports checks that the events so far match, in order, one for each of the texts.
 func (f *fixture) wantReports(want ...string) {
 	f.t.Helper()
-	f.mu.Lock()
-	defer f.mu.Unlock()
 	var got []string
-	for _, e := range f.reported {
+	for _, e := range f.reported.All() {
 		got = append(got, fmt.Sprintf("%s: %v", e.Topic, e.Err))
 	}
 	if !slices.EqualFunc(got, want, strings.Contains) {

@@ -26,7 +26,8 @@ func (s *Session) reportObstacles(ctx context.Context) {
 		}
 		var err error
 		began := time.Now()
-		if joined = s.Status().Joined; !joined && !s.Rejoining() {
+		joined = s.Status().Joined
+		if !joined && !s.Rejoining() {
 			err = s.findObstacle(ctx)
 		}
 		took = min(time.Since(began), s.settings.Session/3)
