@@ -81,7 +81,7 @@ func newPartition(id topicPartition, memory buffer.Account) *partition {
 		queue: recordQueue{memory: memory}, fetch: fetch.NewCursor(), offsets: newOffsetTracker(), drain: newDrainStatus(), seeks: newSeekState(),
 	}
 	p.executor.partition = p
-	p.pending.of = p
+	p.pending.partition = p
 	return p
 }
 

@@ -14,7 +14,7 @@ import (
 // pendingState is what a partition knows about its pending work as a whole. The ledger holds the work itself.
 // The partition's lock guards it.
 type pendingState struct {
-	of *partition
+	partition *partition
 
 	ctx    context.Context // ends with the ownership or the lease; nil until work needs it
 	cancel context.CancelCauseFunc
@@ -69,13 +69,13 @@ func (s *pendingState) awaitLocked() {
 func (s *pendingState) settledLocked(c *chain) {
 	if s.awaited || c.Failed() != nil {
 		s.awaited = false
-		s.of.notify()
+		s.partition.notify()
 	}
 }
 
 // blocksLocked reports whether queued records have to wait for pending work.
 func (s *pendingState) blocksLocked() bool {
-	p := s.of
+	p := s.partition
 	if !p.ledger.HasPendingWork() {
 		return false
 	}
@@ -93,7 +93,7 @@ func (s *pendingState) abortLocked(cause error) {
 	s.cancel(cause)
 	s.ctx = nil
 	s.hurryLocked()
-	for c := range s.of.ledger.Chains() {
+	for c := range s.partition.ledger.Chains() {
 		if w := firstPending(c, (*pendingWork).isExplicit); w != nil {
 			w.abortLocked(cause)
 		}
@@ -113,7 +113,7 @@ func firstPending(c *chain, matches func(*pendingWork) bool) *pendingWork {
 // drain is the worker's last step. It waits for pending work until the partition's drain times out, and leaves
 // the records that are still unfinished for the next run or owner.
 func (s *pendingState) drain(r *Run) {
-	p := s.of
+	p := s.partition
 	for r.ctx.Err() == nil && s.needsWait() {
 		select {
 		case <-p.wake:
@@ -142,25 +142,25 @@ func (s *pendingState) drain(r *Run) {
 }
 
 func (s *pendingState) isBusy() bool {
-	s.of.mu.Lock()
-	defer s.of.mu.Unlock()
+	s.partition.mu.Lock()
+	defer s.partition.mu.Unlock()
 	return s.busy > 0
 }
 
 func (s *pendingState) addBusy(n int) {
-	s.of.mu.Lock()
-	defer s.of.mu.Unlock()
+	s.partition.mu.Lock()
+	defer s.partition.mu.Unlock()
 	s.busy += n
 	if s.busy == 0 {
-		s.of.notify()
+		s.partition.notify()
 	}
 }
 
 func (s *pendingState) needsWait() bool {
-	s.of.mu.Lock()
-	defer s.of.mu.Unlock()
+	s.partition.mu.Lock()
+	defer s.partition.mu.Unlock()
 	s.awaitLocked()
-	return s.of.ledger.HasPendingWork() && !s.expired
+	return s.partition.ledger.HasPendingWork() && !s.expired
 }
 
 func (s *pendingState) takeReportsLocked() []report {
@@ -171,9 +171,9 @@ func (s *pendingState) takeReportsLocked() []report {
 
 // sendReports sends the reports of work that was canceled outside Consumer.complete.
 func (s *pendingState) sendReports() {
-	s.of.mu.Lock()
+	s.partition.mu.Lock()
 	reports := s.takeReportsLocked()
-	s.of.mu.Unlock()
+	s.partition.mu.Unlock()
 	for _, r := range reports {
 		r.send()
 	}
@@ -181,13 +181,13 @@ func (s *pendingState) sendReports() {
 
 // factsLocked describes the work that holds back the position, for the progress rule.
 func (s *pendingState) factsLocked() blocked.Pending {
-	oldest, record := s.of.ledger.Oldest()
+	oldest, record := s.partition.ledger.Oldest()
 	if oldest == nil {
 		return blocked.Pending{}
 	}
 	facts := blocked.Pending{Offset: record.Offset}
 	h := oldest.FirstHold()
-	waits := h != nil && h.From == s.of.ledger.Numbers().From && oldest.IsHandled(h.From)
+	waits := h != nil && h.From == s.partition.ledger.Numbers().From && oldest.IsHandled(h.From)
 	switch {
 	case waits && h.IsPending() && h.Work.kind == deferred:
 		facts.Kind = blocked.PendingAck
