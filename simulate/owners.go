@@ -36,6 +36,9 @@ func (h *Host) opens(group string, script Stateful) func(context.Context, member
 	if script.Handle == nil {
 		script.Handle = Work(0)
 	}
+	if script.Style == Each { // the Handle method wraps it
+		script.Style = WrappedEach
+	}
 	script.Handle = h.styled(script.Style, group, script.Handle)
 	return func(ctx context.Context, p member.Partition) (member.PartitionHandler, error) {
 		if script.Open != nil {
