@@ -342,3 +342,75 @@ func TestLedgerPassesMarkersOnlyAfterTheLastRecord(t *testing.T) {
 		t.Errorf("got %d records and %d keys in the end, want none", l.Numbers().Len(), len(l.chains))
 	}
 }
+
+// addPairs adds batches of two records with one key. Offsets equal numbers.
+func addPairs(l *Ledger[*modelWork], pairs int) {
+	for range pairs {
+		from := l.Numbers().To
+		l.Add(Batch{Records: []*kgo.Record{{Offset: from}, {Offset: from + 1}}}, Key{Ordered: true})
+	}
+}
+
+func TestChainReportsTheStateOfEachRecord(t *testing.T) {
+	var l Ledger[*modelWork]
+	addPairs(&l, 3)
+	c := l.Ready()
+	expect := func(state string, has func(int64) bool, before int64) {
+		t.Helper()
+		for n := range int64(6) {
+			if got, want := has(n), n < before; got != want {
+				t.Errorf("record %d: got %s %t, want %t", n, state, got, want)
+			}
+		}
+	}
+	first := c.Hold(Range{From: 1, To: 2}, new(modelWork))
+	c.Handle(5)
+	expect("handled", c.IsHandled, 5)
+	expect("finished", c.IsFinished, 1)
+
+	second := c.Hold(Range{From: 2, To: 4}, new(modelWork)) // neither the oldest batch nor the current one
+	first.Release()
+	second.Fail(errDown)
+	if _, records := c.Next(); len(records) != 2 || records[0].Offset != 2 {
+		t.Errorf("got the failed records %v, want offsets 2 and 3", records)
+	}
+	if _, oldest := l.Oldest(); oldest.Offset != 2 {
+		t.Errorf("got the oldest unfinished offset %d, want 2", oldest.Offset)
+	}
+	c.Excuse()
+	c.Withdraw(2)
+	expect("handled", c.IsHandled, 2)
+	expect("withdrawn", c.WasWithdrawn, 5)
+	expect("excused", c.IsExcused, 5)
+
+	c.Handle(5)
+	c.Hold(Range{From: 5, To: 6}, new(modelWork)).Fail(errDown) // before its record is handled
+	c.Excuse()
+	expect("excused", c.IsExcused, 6)
+}
+
+func TestLedgerCountsRecordsAheadAndClaims(t *testing.T) {
+	var l Ledger[*modelWork]
+	expectClaims := func(some, stale bool) {
+		t.Helper()
+		if l.HasClaims() != some || l.HasStaleClaims() != stale {
+			t.Errorf("got claims %t and stale claims %t, want %t and %t", l.HasClaims(), l.HasStaleClaims(), some, stale)
+		}
+	}
+	addPairs(&l, 1)
+	slow := l.Ready()
+	slow.Claim()
+	l.Add(Batch{Records: []*kgo.Record{{Offset: 2}}}, Key{})
+	if _, records := l.Ready().Next(); len(records) != 1 {
+		t.Errorf("got %d records of the other chain, want 1", len(records))
+	}
+	l.Ready().Handle(3)
+	if l.Ahead() != 1 {
+		t.Errorf("got %d records ahead, want 1", l.Ahead())
+	}
+	expectClaims(true, false)
+	l.Reset(errDown)
+	expectClaims(true, true)
+	slow.Unclaim()
+	expectClaims(false, false)
+}
