@@ -2,6 +2,7 @@ package sink
 
 import (
 	"context"
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -23,5 +24,43 @@ func TestSinkFreesTheBytesOfARecordThatShrank(t *testing.T) {
 	q.take(1)
 	if q.records != 0 || q.bytes != 0 {
 		t.Errorf("got %d records and %d bytes in the empty queue, want none", q.records, q.bytes)
+	}
+}
+
+// partOf returns a part whose records have 10 bytes each.
+func partOf(records int) *part {
+	p := &part{ack: liveAck{}, admitted: make(chan struct{}), bytes: 10 * int64(records)}
+	for range records {
+		p.records = append(p.records, &kgo.Record{Value: make([]byte, 10)})
+	}
+	return p
+}
+
+func TestQueueFillsExactlyToEitherLimit(t *testing.T) {
+	for _, limits := range []Limits{{Records: 3, Bytes: 1000}, {Records: 1000, Bytes: 30}} {
+		q := queue{limits: limits}
+		buffered, waiting := partOf(3), partOf(1)
+		q.add(buffered)
+		q.add(waiting)
+		if q.withdraw(buffered) || !q.withdraw(waiting) {
+			t.Errorf("%+v: want only the part past the limit to be withdrawn", limits)
+		}
+		if b := q.take(2); b.records != 3 || q.records != 0 {
+			t.Errorf("%+v: got %d records to write and %d left, want 3 and 0", limits, b.records, q.records)
+		}
+		if got := limits.fullBatch(batch{records: 2, bytes: 20}); got != 3 {
+			t.Errorf("%+v: got a full batch of %d records, want 3", limits, got)
+		}
+	}
+}
+
+func TestQueuePutsASplitPartBackWhole(t *testing.T) {
+	q := queue{limits: Limits{Records: 3, Bytes: 1000}}
+	p := partOf(5)
+	want := slices.Clone(p.records)
+	q.add(p)
+	q.putBack(q.take(1))
+	if !slices.Equal(p.records, want) {
+		t.Errorf("got %d records after a failed write, want the same 5 in order", len(p.records))
 	}
 }
