@@ -134,8 +134,8 @@ func sharedLibraries(ctx context.Context, linked []string) ([]string, error) {
 		if path.Base(library) != "libc.so.6" {
 			continue
 		}
-		// These are loaded at runtime for host name lookups, so ldd does not list them.
-		for _, name := range []string{"libnss_files.so.2", "libnss_dns.so.2", "libresolv.so.2"} {
+		// These are loaded at runtime for host name lookups and zstd, so ldd does not list them.
+		for _, name := range []string{"libnss_files.so.2", "libnss_dns.so.2", "libresolv.so.2", "libpthread.so.0"} {
 			if sibling := path.Join(path.Dir(library), name); fileExists(sibling) {
 				found[sibling] = true
 			}

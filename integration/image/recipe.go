@@ -23,7 +23,7 @@ const recipeLabel = "io.groupkit.recipe"
 
 // Raise layoutVersion when the layout code changes in a way that neither files/ nor the tables
 // below reflect.
-const layoutVersion = 1
+const layoutVersion = 2
 
 // dependencyPlugin is pinned, because Maven's default depends on its version.
 const dependencyPlugin = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1"
