@@ -200,27 +200,52 @@ func TestBatchWaitIsRejectedWithByKey(t *testing.T) {
 	}
 }
 
-func TestAForwarderDoesNotWaitForTheLinger(t *testing.T) {
-	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
-		kafka.CreateTopic("t", 1)
-		kafka.CreateTopic("out", 1)
-		var written, longest atomic.Int64
-		runDirectly(t, kafka, member.Config{}, func(m *member.Member) member.Handler {
-			return member.Each(func(ctx context.Context, in *kgo.Record) error {
-				m.Client().Produce(ctx, &kgo.Record{Topic: "out", Value: in.Value}, func(*kgo.Record, error) {
-					written.Add(1)
-					longest.Store(max(longest.Load(), int64(time.Since(in.Timestamp))))
+// forwardingDelays is a kgo hook that measures the time from a record's timestamp until it is written.
+type forwardingDelays struct {
+	written, longest atomic.Int64
+}
+
+func (d *forwardingDelays) OnProduceRecordUnbuffered(r *kgo.Record, _ error) {
+	d.written.Add(1)
+	d.longest.Store(max(d.longest.Load(), int64(time.Since(r.Timestamp))))
+}
+
+// Without the linger, Produce would send up to ten times the requests of a kgo loop.
+func TestAForwarderWaitsForTheLingerOnlyWithProduce(t *testing.T) {
+	for name, c := range map[string]struct {
+		explicit     bool
+		linger, want time.Duration
+	}{
+		"Client":                   {linger: 10 * time.Millisecond},
+		"Produce":                  {explicit: true, linger: 10 * time.Millisecond, want: 10 * time.Millisecond},
+		"Produce without a linger": {explicit: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+				kafka.CreateTopic("t", 1)
+				kafka.CreateTopic("out", 1)
+				var delays forwardingDelays
+				cfg := member.Config{Client: []kgo.Opt{kgo.WithHooks(&delays), kgo.ProducerLinger(c.linger)}}
+				runDirectly(t, kafka, cfg, func(m *member.Member) member.Handler {
+					return member.Each(func(ctx context.Context, in *kgo.Record) error {
+						out := &kgo.Record{Topic: "out", Value: in.Value, Timestamp: in.Timestamp}
+						if c.explicit {
+							return m.Produce(ctx, out)
+						}
+						m.Client().Produce(ctx, out, nil)
+						return nil
+					})
 				})
-				return nil
+				trickle(t, kafka, 1, time.Second) // both clients load their metadata
+				delays.longest.Store(0)
+				trickle(t, kafka, 300, 3*time.Millisecond)
+				n, longest := delays.written.Load(), time.Duration(delays.longest.Load())
+				if n != 301 || (longest-c.want).Abs() > 2*time.Millisecond {
+					t.Errorf("%d records were forwarded, after up to %s; want 301, after up to %s", n, longest, c.want)
+				}
 			})
 		})
-		trickle(t, kafka, 1, time.Second) // both clients load their metadata
-		longest.Store(0)
-		trickle(t, kafka, 300, 3*time.Millisecond)
-		if n, longest := written.Load(), time.Duration(longest.Load()); n != 301 || longest > 2*time.Millisecond {
-			t.Errorf("%d records were forwarded, after up to %s; want 301, without delay", n, longest)
-		}
-	})
+	}
 }
 
 // The function returns before the broker rejects its output, while Each is still running.

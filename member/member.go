@@ -101,8 +101,11 @@ func (m *Member) Client() *kgo.Client { return m.client }
 
 // Produce writes the output of a handler or of OnFailure with [Member.Client].
 // It does not wait for the brokers, unless the producer's buffer is full. The
-// input is committed only once all records are written. With kgo.ManualFlushing,
-// or a linger above 100 ms, the member flushes the producer after each call.
+// input is committed only once all records are written.
+//
+// The records wait for kgo.ProducerLinger, 10 ms by default, so that calls share
+// requests. Set it to 0 for the lowest latency. With kgo.ManualFlushing, or a
+// linger above 100 ms, the member flushes the producer after each call.
 //
 // ctx must be the context of the running call, or be derived from it. It selects
 // the input as described for [Defer]. Canceling it does not cancel the write;
