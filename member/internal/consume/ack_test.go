@@ -4,12 +4,14 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/member"
+	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
@@ -200,6 +202,45 @@ func TestDeferOutsideAHandlerHasEnded(t *testing.T) {
 	ack.Done(nil)
 	if ack.Context().Err() == nil {
 		t.Error("got a live Ack, want one that has ended")
+	}
+}
+
+func TestDeferAndProduceRejectRecordsThatAreMarkedAsHandled(t *testing.T) {
+	inWorld(t, 1, func(t *testing.T, w *world) {
+		w.run(member.Config{}, func(m *member.Member) member.Handler {
+			return func(ctx context.Context, records []*kgo.Record) error {
+				member.Progress(ctx, len(records))
+				if cause := context.Cause(member.Defer(ctx).Context()); cause != callstate.ErrNoRecords {
+					t.Errorf("got the cause %v from Defer, want ErrNoRecords", cause)
+				}
+				err := m.Produce(ctx, &kgo.Record{Topic: "out"})
+				if err == nil || !strings.Contains(err.Error(), "before Progress") {
+					t.Errorf("got %v from Produce, want an error that names Progress", err)
+				}
+				return nil
+			}
+		})
+		w.want(1)
+	})
+}
+
+func TestDeferDeliversNothingNewAfterAFailureExceptForOtherKeys(t *testing.T) {
+	for name, c := range map[string]struct {
+		order member.Order
+		want  []int64
+	}{
+		"ByPartition": {member.ByPartition, nil},
+		"ByKey":       {member.ByKey, []int64{5}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, 4, func(t *testing.T, w *world) {
+				w.Start(configure(member.Config{Order: c.order}), member.Each(w.deferring))
+				w.want(0, 0, 1, 2, 3)
+				w.ack(2).Done(errDown) // its redelivery waits for offset 0
+				w.fill(2, 0)
+				w.want(0, c.want...)
+			})
+		})
 	}
 }
 

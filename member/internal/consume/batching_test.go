@@ -36,6 +36,7 @@ func TestCallSizesFollowTheHandlersKind(t *testing.T) {
 		"Each":           {handler: member.Each(slowly), want: []int{30}},
 		"a wrapped Each": {handler: wrap(member.Each(slowly)), want: []int{1, 8, 10, 10, 1}},
 		"a slow wrapper": {handler: slowWrapper, want: []int{1, 8, 10, 10, 1}},
+		"a short drain":  {member.Config{DrainTimeout: 1200 * time.Millisecond}, wrap(member.Each(slowly)), []int{1, 6, 6, 6, 6, 5}},
 		"batches":        {handler: batch, want: []int{1, 29}},
 		"BatchWait":      {member.Config{BatchWait: time.Second}, batch, []int{30}},
 	} {
@@ -53,6 +54,25 @@ func TestCallSizesFollowTheHandlersKind(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The second call has 8 records and fails at its second, so its time is that of two records.
+func TestCallSizesCountOnlyTheRecordsThatEachReached(t *testing.T) {
+	inWorld(t, 30, func(t *testing.T, w *world) {
+		m := w.Start(skipping(configure(member.Config{})), wrap(member.Each(func(ctx context.Context, r *kgo.Record) error {
+			_ = slowly(ctx, r)
+			if r.Offset == 2 {
+				return member.Permanent(errDown)
+			}
+			return nil
+		})))
+		m.WaitCommitted()
+		for _, call := range m.Calls() {
+			if got := len(call.Records); got > 10 {
+				t.Errorf("got a call of %d records, want at most 10", got)
+			}
+		}
+	})
 }
 
 // The wrapper rolls back after any error. Its second call has the offsets 1 to 8, and the shutdown begins at 4.

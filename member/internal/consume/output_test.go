@@ -247,3 +247,19 @@ func TestDeferEndsWithTheLeaseAndUsesNoAttempt(t *testing.T) {
 		}
 	})
 }
+
+func TestOutputHasItsOwnContextAgainOnceItIsWritten(t *testing.T) {
+	withConsumer(t, Options{}, func(t *testing.T, f *fixture) {
+		restored := make(chan bool, 4)
+		f.run(t, t.Context(), each(func(ctx context.Context, _ *kgo.Record) error {
+			r := &kgo.Record{Topic: "out", Context: ctx}
+			f.cfg.Hooks.outputs.OnProduceRecordBuffered(r)
+			f.cfg.Hooks.outputs.OnProduceRecordUnbuffered(r, nil)
+			restored <- r.Context == ctx
+			return nil
+		}))
+		if !<-restored {
+			t.Error("got a wrapped context, want the handler's")
+		}
+	})
+}
