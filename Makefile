@@ -163,7 +163,7 @@ CELLS ?=
 COST := -run NONE -benchtime 1x
 
 cost: export GROUPKIT_COST_CELLS := $(value CELLS)
-cost: ## Run compared with kgo poll loops and the Parallel Consumer (25 minutes); CELLS=regexp measures only these workloads
+cost: ## Run compared with kgo poll loops and the Parallel Consumer (30 minutes); CELLS=regexp measures only these workloads
 ifdef GROUPKIT_COST_PORT
 	go -C integration test $(COST) -bench BenchmarkGrid ./bench
 else ifdef CELLS
@@ -174,7 +174,7 @@ else
 	integration/engine.sh run -- integration/test.sh $(COST) -bench . -skip BenchmarkTransact ./bench
 endif
 
-bench-transact: ## transact.Run compared with kgo's GroupTransactSession (8 minutes); ONLY=backlog, live, deploy or size
+bench-transact: ## transact.Run compared with kgo's GroupTransactSession (13 minutes); ONLY=backlog, live, deploy or size
 	integration/engine.sh run -- integration/test.sh $(COST) -v -timeout 30m -bench 'BenchmarkTransact/$(ONLY)' ./bench
 
 # Setups to measure alone, such as "groupkit,kgo".

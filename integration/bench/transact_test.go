@@ -178,7 +178,7 @@ func (b *transactBench) alternate(units []string, trial func(copier) []float64) 
 
 // BenchmarkTransact compares transact.Run with kgo's GroupTransactSession.
 func BenchmarkTransact(b *testing.B) {
-	c := cluster.Start(b, cluster.WithNodes(1))
+	c := cluster.Start(b, cluster.WithNodes(1), cluster.WithOptimizingJVM()) // otherwise, live saturates two cores
 	b.Run("backlog", func(b *testing.B) { newTransactBench(b, c, 12).backlog() })
 	b.Run("live", func(b *testing.B) { newTransactBench(b, c, 100).live() })
 	b.Run("deploy", func(b *testing.B) { newTransactBench(b, c, 12).deploy() })
@@ -200,7 +200,7 @@ func (b *transactBench) backlog() {
 // live sends 1,000 records per second to one member, and measures after a warm-up.
 func (b *transactBench) live() {
 	const warmUp, records = 10_000, 30_000
-	for _, side := range copiers {
+	b.alternate([]string{"transactions/s", "p99 wait in ms"}, func(side copier) []float64 {
 		b.from, _ = costTopic(b.B, b.cluster, 100)
 		j := b.newJob()
 		stop := b.start(side, j)
@@ -234,8 +234,9 @@ func (b *transactBench) live() {
 		}
 		waits = waits[warmUp:]
 		slices.Sort(waits)
-		b.Logf("%s: %d transactions/s, p99 wait %d ms", side.name, rate, waits[len(waits)*99/100].Milliseconds())
-	}
+		p99 := waits[len(waits)*99/100]
+		return []float64{float64(rate), float64(p99.Milliseconds())}
+	})
 }
 
 // deploy replaces each of three members in turn, while 200 records arrive per second.

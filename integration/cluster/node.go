@@ -111,6 +111,12 @@ func (e *engine) tryNode(ctx context.Context, spec nodeSpec, id int32, chosen po
 		exposed = append(exposed, published)
 		bindings[dockernetwork.MustParsePort(published)] = []dockernetwork.PortBinding{{HostIP: publishOn(e.host), HostPort: strconv.Itoa(port)}}
 	}
+	heapOptions := "-Xmx256m"
+	jvmOptions := "-XX:+UseSerialGC -XX:TieredStopAtLevel=1"
+	if spec.config.optimizing {
+		heapOptions = "-Xms1g -Xmx1g"
+		jvmOptions = "-XX:+UseSerialGC"
+	}
 	started, err := testcontainers.Run(ctx, spec.image,
 		testcontainers.WithName(fmt.Sprintf("%s-%d", spec.cluster, id)),
 		testcontainers.WithLabels(labels),
@@ -118,8 +124,8 @@ func (e *engine) tryNode(ctx context.Context, spec nodeSpec, id int32, chosen po
 		testcontainers.WithEnv(map[string]string{
 			"GROUPKIT_CLUSTER_ID":        spec.clusterID,
 			"GROUPKIT_FORMAT_ARGUMENTS":  spec.config.formatArguments(spec.clusterID),
-			"KAFKA_HEAP_OPTS":            "-Xmx256m",
-			"KAFKA_JVM_PERFORMANCE_OPTS": "-XX:+UseSerialGC -XX:TieredStopAtLevel=1",
+			"KAFKA_HEAP_OPTS":            heapOptions,
+			"KAFKA_JVM_PERFORMANCE_OPTS": jvmOptions,
 		}),
 		testcontainers.WithExposedPorts(exposed...),
 		testcontainers.WithFiles(testcontainers.ContainerFile{

@@ -22,6 +22,7 @@ type config struct {
 	controllers    bool // publish the controller listener
 	properties     map[string]string
 	nodeProperties map[int32]map[string]string
+	optimizing     bool
 }
 
 // WithNodes sets the number of nodes, each a broker and controller. The default is 3. Node IDs
@@ -70,6 +71,12 @@ func WithPatience() Option {
 			"replica.lag.time.max.ms":            "60000",
 		})
 	}
+}
+
+// WithOptimizingJVM gives each node a 1 GiB heap and Java's optimizing compiler, for benchmarks. By default, a node
+// has 256 MiB and only the quick compiler, so that it starts sooner.
+func WithOptimizingJVM() Option {
+	return func(c *config) { c.optimizing = true }
 }
 
 // WithNodeProperty sets a broker property on one node, overriding [WithProperty].
