@@ -61,20 +61,37 @@ func (g *Group) noteDowngrade(s syncResult) {
 		return
 	}
 	_, generation := client.GroupMetadata()
-	isClassic := !s.Foreign || !g.events.ServerSide()
-
 	g.mu.Lock()
-	downgraded := g.conversion.serverSide && isClassic
+	wasServerSide := g.conversion.serverSide
 	wasBehind := generation > g.conversion.assignedIn+1
 	g.conversion.assignedIn = generation
-	if downgraded {
-		g.conversion.serverSide = false
-	}
 	g.mu.Unlock()
+	if !wasServerSide {
+		return
+	}
 
-	if downgraded && wasBehind {
+	isClassic := !s.Foreign || !g.events.ServerSide()
+	if !isClassic && wasBehind { // a Java leader's assignment looks like the broker's
+		isClassic = g.probesAsClassic()
+	}
+	if !isClassic {
+		return
+	}
+	g.mu.Lock()
+	g.conversion.serverSide = false
+	g.mu.Unlock()
+	if wasBehind {
 		g.cfg.Owner.Downgraded()
 	}
+}
+
+// probesAsClassic reports whether the coordinator confirms in time that the group is classic.
+func (g *Group) probesAsClassic() bool {
+	_, s := g.attached()
+	ctx, cancel := context.WithTimeout(g.ctx, s.Session/3)
+	defer cancel()
+	_, serverSide, err := request.ProbeGroup(ctx, g.channel.Load().Coordinator(channel.Normal))
+	return err == nil && !serverSide
 }
 
 func (g *Group) noteConversionLocked(s syncResult) {
