@@ -80,6 +80,9 @@ func (w *Writer) createTopic(ctx context.Context, retry Topic, source *kmsg.Meta
 			break
 		}
 	}
+	if isCapped(refused) && unreadable != nil {
+		refused = fmt.Errorf("%w; to fall back to the retention of topic %q, the principal needs DESCRIBE_CONFIGS on it", refused, retry.Source)
+	}
 	return refused, nil
 }
 
@@ -111,7 +114,7 @@ func isCapped(err error) bool {
 
 func createAdvice(refused error) string {
 	if isCapped(refused) {
-		return "have the brokers allow its configs, such as a retention of twice its delay"
+		return "have the brokers allow its configs, such as a retention of 7 days"
 	}
 	return "grant the principal CREATE on it"
 }

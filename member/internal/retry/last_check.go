@@ -1,6 +1,7 @@
 package retry
 
 import (
+	"errors"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -13,7 +14,7 @@ import (
 // it requests authorized operations, and some services log a denial for each operation that the principal lacks.
 type lastCheck struct {
 	topicCheck
-	settled bool // it found no problems other than denied permissions or configs
+	settled bool // it found no problems other than missing sources, and denied permissions or configs
 	denials int  // checks in a row that found one
 	at      time.Time
 }
@@ -24,9 +25,11 @@ func (c *lastCheck) record(found topicCheck, err error) {
 	c.settled = err == nil && !found.pending
 	denied := false
 	for _, problem := range found.problems {
-		if request.IsDenied(problem) || isCapped(problem) {
+		switch {
+		case request.IsDenied(problem) || isCapped(problem):
 			denied = true
-		} else {
+		case errors.Is(problem, kerr.UnknownTopicOrPartition): // a missing source, whose creation changes seen
+		default:
 			c.settled = false
 		}
 	}

@@ -351,3 +351,35 @@ func TestDeniedConfigsAreRequestedRarely(t *testing.T) {
 		}
 	})
 }
+
+func TestDeniedTopicChecksStayRareWhileAnotherSourceIsMissing(t *testing.T) {
+	onCluster(t, func(t *testing.T, f *fixture) {
+		f.create(nil, 1, "t")
+		denied := f.fail(kmsg.CreateTopics, kerr.TopicAuthorizationFailed, -1)
+		cfg := oneDelay()
+		cfg.Topics = append(cfg.Topics, "later")
+		f.start(cfg)
+		time.Sleep(20 * time.Minute)
+		if denied.Hits() != 5 {
+			t.Errorf("got %d CreateTopics requests in 20 minutes, want 5", denied.Hits())
+		}
+
+		denied.Remove()
+		f.create(nil, 1, "later")
+		time.Sleep(checkInterval)
+		if retry := "later" + first[len("t"):]; f.kafka.TopicInfo(retry) == nil {
+			t.Errorf("got no topic %q a minute after its source was created, want it", retry)
+		}
+	})
+}
+
+// Without the source's retention, the member knows no shorter one that is safe.
+func TestRetryTopicOverARetentionCapNamesAnUnreadableSource(t *testing.T) {
+	onCluster(t, func(t *testing.T, f *fixture) {
+		f.create(nil, 1, "t")
+		f.fail(kmsg.DescribeConfigs, kerr.TopicAuthorizationFailed, -1)
+		f.fail(kmsg.CreateTopics, kerr.PolicyViolation, -1)
+		f.start(oneDelay())
+		f.wantReports("DESCRIBE_CONFIGS")
+	})
+}
