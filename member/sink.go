@@ -54,6 +54,8 @@ type SinkConfig struct {
 // write of its own.
 //
 // A handler that wraps the sink must not change records after passing them on.
+// If its context is canceled while the sink is full, for example by a timeout,
+// the call is repeated without using an attempt.
 //
 // The member stops with an error if cfg has a negative field, write is nil, or
 // the sink is called under [Member.RunPartitions], where its batches cannot fill.

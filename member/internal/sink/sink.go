@@ -117,6 +117,8 @@ func (s *Sink) awaitRoom(ctx context.Context, p *part) error {
 		err := ctx.Err()
 		if call.ShouldStop(ctx) {
 			err = callstate.ErrInterrupted
+		} else if err != nil { // such as a wrapper's timeout; the records were in no write
+			err = callstate.Blameless(err)
 		}
 		if err != nil && s.withdraw(p) {
 			return err
