@@ -31,7 +31,8 @@ import (
 // transact, Defer stops the member with an error.
 //
 // Defer may be called from any goroutine until the handler returns. Elsewhere,
-// including in OnFailure, it returns an Ack that has already ended.
+// including in OnFailure, it returns an Ack that has already ended. With Each,
+// call it before the record's function returns, or it covers a later record.
 func Defer(ctx context.Context) *Ack {
 	call := callstate.Of(ctx)
 	if call == nil || call.Tracker == nil {

@@ -66,7 +66,8 @@ func (handle Handler) work() (consume.Work, error) {
 //   - After any other error or a panic, all records are redelivered, except those that the
 //     wrapper marked with Progress. If Each got the delivered batch and failed at
 //     one record, the earlier records get one call, and that record the next.
-//   - If the call is canceled, only the records marked with Progress count.
+//   - If the call is canceled, only the records marked with Progress count, even
+//     if the wrapper returns nil in place of the error of Each.
 //
 // A wrapper therefore gets short calls, in which Each runs for about 500 ms. A
 // rebalance, pause or shutdown lets such a call finish. The first call that uses

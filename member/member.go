@@ -95,8 +95,8 @@ type Member struct {
 // so it holds back their commits. If the write fails, their records are
 // redelivered after [Config.Backoff], without using up an attempt. A write that
 // fails while the handler is running causes only one redelivery; after that,
-// the handler's result stands. If OnFailure was running, its [Skip] waits for
-// the write. Close flushes all records.
+// the handler's result stands. If OnFailure was running, its [Skip] of several
+// records waits for the write. Close flushes all records.
 func (m *Member) Client() *kgo.Client { return m.client }
 
 // Produce writes the output of a handler or of OnFailure with [Member.Client].

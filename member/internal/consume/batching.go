@@ -61,7 +61,8 @@ func (s *callSizer) observe(c *call, err error) {
 	s.each = c.Single.Load()
 	s.known = s.known || s.each || err == nil
 	s.paced = c.NextDue
-	if wanted := int(c.MaxBatch.Load()); wanted > 0 {
+	wanted := int(c.MaxBatch.Load())
+	if wanted > 0 {
 		s.limit = wanted
 	}
 	if !c.WrapsEach() {
@@ -74,6 +75,9 @@ func (s *callSizer) observe(c *call, err error) {
 	target := min(shortCall, c.run.cfg.DrainTimeout/4)
 	perRecord := max(c.TimeInEach()/time.Duration(records), 1)
 	fitting := max(int(target/perRecord), 1)
+	if wanted > 0 {
+		fitting = min(fitting, wanted)
+	}
 	if c.run.cfg.BatchWait > 0 { // a batch that only looks full would not wait
 		s.limit = fitting
 		return

@@ -49,6 +49,9 @@ func Each(ctx context.Context, records []*kgo.Record, handle func(context.Contex
 			pass.Step()
 		}
 	}
+	if err != nil && c != nil && c.Err() != nil {
+		c.eachCanceled.Store(true)
+	}
 	result = err
 	return err
 }

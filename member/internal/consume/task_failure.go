@@ -130,7 +130,7 @@ func (t *task) askOnFailure(f *failure) (decision Decision, ok bool) {
 		f.Err = errors.Join(f.Err, err)
 	}
 
-	if decision == Skip {
+	if decision == Skip && len(f.Records) > 1 {
 		c.awaitUnownedOutput()
 	}
 	result := c.settle(nil)
