@@ -117,3 +117,21 @@ func TestWarningsAreReadInBoundedMemory(t *testing.T) {
 		}
 	}
 }
+
+// Package member logs many warnings with only the group's name.
+func TestWarningsThatNameOnlyTheGroupAreQuoted(t *testing.T) {
+	log := line(590, `"level":"WARN","msg":"a commit bypassed the member","group":"g","err":"it broke"`)
+	log += line(591, `"level":"WARN","msg":"elsewhere","group":"other"`)
+	log += line(592, `"level":"WARN","msg":"unrelated"`)
+	events, err := ReadMemberEvents(strings.NewReader(log), "g", start)
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := member("a-1", 0)
+	observed := append(events.Said, logged(-900, 1, a), polled(595, "Stable", a), polled(600, "Stable", a))
+	got := Diagnose("g", observed, Limits{}).Verdicts[0]
+	const want = `an unidentified client logged "a commit bypassed the member": "it broke"`
+	if got.Cause != LoggedWarnings || len(got.Members) > 0 || len(got.Evidence) != 1 || got.Evidence[0].Text != want {
+		t.Errorf("got %+v, want %s without members, and only the evidence %q", got, LoggedWarnings, want)
+	}
+}

@@ -130,12 +130,18 @@ func (s *MemberEvent) isAnalyzed() bool {
 	return membershipKinds[s.Kind] || s.isAboutPartition() || hasMembershipError(s.Error)
 }
 
-// isRelevant reports whether a diagnosis can use the event. Only a rejection needs no member name.
-func (s *MemberEvent) isRelevant() bool {
-	if s.Member == "" && s.ClientID == "" && s.Instance == "" {
-		return hasMembershipError(s.Error)
+// isRelevant reports whether a diagnosis can use the event. Without a member's name, it can use a
+// rejection, and quote a warning that names the group.
+func (s *MemberEvent) isRelevant(namesGroup bool) bool {
+	if s.namesMember() {
+		return s.isAnalyzed() || s.isWarning()
 	}
-	return s.isAnalyzed() || s.isWarning()
+	isOnlyQuoted := s.isWarning() && !s.isAnalyzed()
+	return hasMembershipError(s.Error) || (namesGroup && isOnlyQuoted)
+}
+
+func (s *MemberEvent) namesMember() bool {
+	return s.Member != "" || s.ClientID != "" || s.Instance != ""
 }
 
 // isAboutPartition reports whether the event tells why a partition does not advance, or that it does again.

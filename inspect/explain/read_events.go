@@ -86,7 +86,8 @@ func (h Heard) Without(group string) string {
 // You can pass a service's entire log. ReadMemberEvents counts every line in Heard.Lines, and ignores lines
 // that:
 //
-//   - are about neither membership nor a partition's progress, and are not a member's warning;
+//   - are about neither membership nor a partition's progress, and are not a warning that names a
+//     member or the group;
 //   - name another group in "group" (counted in Heard.Others);
 //   - predate the since parameter (counted in Heard.Early);
 //   - are not a JSON object, have no time, or exceed 1 MiB (counted in Heard.Skipped).
@@ -135,7 +136,7 @@ func ReadMemberEvents(r io.Reader, group string, since time.Time) (parsed Heard,
 			event.Kind = kindIn(line.Msg)
 		}
 		event.nameByID()
-		if !event.isRelevant() {
+		if !event.isRelevant(line.Group == group) {
 			continue
 		}
 		o := Observation{At: time.Time(line.Time), Source: SourceMember, Said: &event}

@@ -74,8 +74,10 @@ func unquotedWarnings(h *history, findings []*finding) []*finding {
 			continue
 		}
 		seenKinds[o.Said.Kind] = true
-		member := refOf(*o.Said)
-		members[cmp.Or(member.ID, member.ClientID)] = member
+		if o.Said.namesMember() {
+			member := refOf(*o.Said)
+			members[cmp.Or(member.ID, member.ClientID)] = member
+		}
 		kinds = append(kinds, fmt.Sprintf("%.100q", o.Said.Kind))
 		f.addEvidence(o.At, o.Source, describeWarning(o.Said))
 	}
