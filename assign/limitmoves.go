@@ -17,6 +17,8 @@ import "slices"
 // plans, and a join misses matches meanwhile. The next plan makes those moves
 // first; see [Plan.Split]. If that is not acceptable, use
 // [Balanced.CoPartition] with [Balanced.MaxMoves], which moves them together.
+// An assignor whose plan keeps changing with the ownership can prevent those
+// moves from ending. The leader then stops, and reports that in its Health.Err.
 //
 // If the assignor gives a member a partition that it refuses (see
 // [Member.Refused]), no owned partition with that number moves to that member.

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"log/slog"
 	"maps"
 	"slices"
 	"time"
@@ -170,6 +171,9 @@ func (r *Rebalance) BalanceOrError(partitions map[string]int32) (kgo.IntoSyncAss
 		r.restoreAfterPause(previous)
 		r.target = r.decideAroundWarmUps()
 		r.convergence = r.converge(previous)
+		if r.convergence.endedSplit() {
+			r.planner.cfg.Events.Warn("the leader stopped making postponed moves", slog.String("group", r.info.Group), slog.Any("err", errSplit))
+		}
 		r.retryDelay = r.planner.retries.next(r.failure, time.Now())
 	}
 	r.sent = r.target

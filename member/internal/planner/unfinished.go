@@ -2,6 +2,7 @@ package planner
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"time"
 
@@ -23,6 +24,10 @@ const (
 	// maxFutileSplitSteps replaces it while stopping would leave a join incomplete.
 	maxFutileSplitSteps = 10
 )
+
+// errSplit is the Failure of a series of plans that ended with Plan.Split.
+var errSplit = errors.New("equal partition numbers remain on different members, so a join can miss matches: " +
+	"the assignor keeps changing its plan while LimitMoves moves them; use Balanced with CoPartition and MaxMoves, or remove LimitMoves")
 
 // A retryBackoff spaces out the retries of a failed plan. It depends on time and not on the number of
 // failures, so that a burst of joins does not delay the recovery.
@@ -57,6 +62,8 @@ func (c convergence) continues() bool {
 	}
 	return c.fewest > 0 && c.futile < maxFutileSteps && !c.forLoad
 }
+
+func (c convergence) endedSplit() bool { return c.split && !c.continues() }
 
 // converge returns the series that r's new target belongs to. previous may be nil.
 func (r *Rebalance) converge(previous *Rebalance) convergence {
@@ -101,5 +108,10 @@ func (r *Rebalance) unfinished() (FollowUp, bool) {
 	return FollowUp{}, false
 }
 
-// Failure returns why the plan is a fallback that the leader will retry, or nil.
-func (r *Rebalance) Failure() error { return r.failure }
+// Failure returns why the plan is a fallback that the leader will retry, or why it leaves a join split, or nil.
+func (r *Rebalance) Failure() error {
+	if r.failure == nil && r.convergence.endedSplit() {
+		return errSplit
+	}
+	return r.failure
+}

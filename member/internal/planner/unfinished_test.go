@@ -167,3 +167,25 @@ func TestFallbackBackoffEndsWithTheLeadership(t *testing.T) {
 		l.wantFollowUpsAfter(minRetryDelay)
 	})
 }
+
+func TestPostponedMovesThatEndWithASplitNumberAreReported(t *testing.T) {
+	for _, split := range []bool{false, true} {
+		swap := assign.New("swap", func(g assign.Group) (assign.Plan, error) {
+			owned := g.Ownership()
+			return assign.Plan{Assignment: assign.Assignment{"me": owned["you"], "you": owned["me"]}, Postponed: 1, Split: split}, nil
+		})
+		l := newLeader(t, Config{})
+		l.protocol = cooperative(swap)
+		owned := l.step(owners{"me": {0}, "you": {1}})
+		for l.adopted.convergence.continues() {
+			if err := l.adopted.Failure(); err != nil {
+				t.Fatalf("got the failure %v while the moves continue, want none", err)
+			}
+			owned = l.step(owned)
+		}
+		l.wantFollowUp(false)
+		if err := l.adopted.Failure(); (err != nil) != split {
+			t.Errorf("got the failure %v with Split %t, want one only with Split", err, split)
+		}
+	}
+}
