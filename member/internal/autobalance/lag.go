@@ -25,13 +25,25 @@ func (p *Policy) waits(part *partition) bool {
 	return part.context.Saturated && !part.failing && !p.isStuck(part)
 }
 
-// isStuck reports whether a partition has lag, and is blocked or paused. If its owner does not say, as
-// members of earlier releases do not, only the time since its last commit can tell.
+// isStuck reports whether a partition has lag, and is blocked or paused. If its owner cannot say, because
+// it is of an earlier release or commits fail, only the time since its last commit can tell.
 func (p *Policy) isStuck(part *partition) bool {
-	if part.context.State == meter.Unreported {
+	if part.context.State == meter.Unreported || part.staleState {
 		return p.observed-part.movedAt > p.commitWindow
 	}
 	return part.context.State == meter.Held && part.lag() > 0
+}
+
+// CommitFailed notes that a commit of the leader has failed. The owners have the same coordinator, so they may
+// be unable to report that they are blocked. Each partition's state is ignored until its next commit.
+func (p *Policy) CommitFailed() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, parts := range p.topics {
+		for i := range parts {
+			parts[i].staleState = true
+		}
+	}
 }
 
 // backlog returns the lag beyond that of a partition that keeps up.

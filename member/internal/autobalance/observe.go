@@ -47,6 +47,8 @@ type partition struct {
 	growth    growth
 	silence   *silence
 
+	staleState bool // see Policy.CommitFailed
+
 	context meter.Context
 	cold    bool    // it has moved, and its cost is not measured yet
 	coldAt  float64 // when it last was
@@ -141,6 +143,7 @@ func (p *partition) addOffsets(now float64, s Sample) (changed bool) {
 	hasNewCommit := s.Committed >= 0 && s.Committed != p.committed
 	if hasNewCommit || p.lag() == 0 {
 		p.movedAt = now
+		p.staleState = false
 	}
 	if s.Committed >= 0 {
 		p.committed = s.Committed
