@@ -32,6 +32,7 @@ import (
 type Member struct {
 	meter       *meter.Meter // nil without AutoBalance
 	scaler      autobalance.Scaler
+	policy      *autobalance.Policy // nil without AutoBalance
 	observeOnly atomic.Bool
 
 	cfg Config

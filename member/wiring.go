@@ -121,7 +121,8 @@ func (m *Member) wireMembership(bypasses *commit.BypassWatch, unmeasured assign.
 		if cfg.AutoBalance {
 			m.observeOnly.Store(cfg.ObserveOnly)
 			m.scaler.Concurrency = cfg.Concurrency
-			owner.AutoBalance = autobalance.New(cfg.CommitInterval)
+			m.policy = autobalance.New(cfg.CommitInterval)
+			owner.AutoBalance = m.policy
 			owner.Scaler = &m.scaler
 			owner.ObserveOnly = m.observeOnly.Load
 			owner.Unmeasured = unmeasured
@@ -198,6 +199,7 @@ func (m *Member) wireConsumer(client *kgo.Client, hooks *consume.Hooks, strays *
 	}
 	if cfg.AutoBalance {
 		committing.Note = func(p commit.Partition) string { return consume.LoadNote(p, m.scaler.Sizing(time.Now())) }
+		committing.Failed = m.policy.CommitFailed
 		committing.Stored = func(p commit.Partition, metadata string) {
 			consume.InheritLoad(p, metadata)
 			m.scaler.Inherit(time.Now(), metadata)

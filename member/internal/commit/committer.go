@@ -101,6 +101,8 @@ type Config struct {
 	Note func(Partition) string
 	// Stored, if set, is called with a partition's metadata before its first commit.
 	Stored func(p Partition, metadata string)
+	// Failed, if set, is called after a periodic commit has failed.
+	Failed func()
 	// Annotate may append to the metadata of a commit.
 	Annotate func(*kmsg.OffsetCommitRequest)
 
@@ -196,6 +198,9 @@ func (c *Committer) Run(stop <-chan struct{}) {
 			failures++
 			for _, p := range parts {
 				p.CommitFailed(err)
+			}
+			if c.cfg.Failed != nil {
+				c.cfg.Failed()
 			}
 			c.cfg.Events.Emit(events.Event{Kind: events.CommitFailed, Attempt: failures, Err: err})
 			pause = min(c.cfg.Interval, xsync.Backoff(failures))
