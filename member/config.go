@@ -104,7 +104,8 @@ type Config struct {
 	// ByKey, a call always gets one record.
 	//
 	// A handler that wraps [Each] gets shorter calls. To find out whether it does,
-	// a partition's first call gets one record, unless BatchWait is set.
+	// a partition's first call gets one record, unless BatchWait is set and
+	// there is no [Monitor].
 	MaxBatch int
 
 	// BatchWait is how long to wait for a full batch, counted from when the
