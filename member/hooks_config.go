@@ -249,7 +249,7 @@ func (p LoadPolicy) check() error {
 		return fmt.Errorf("invalid ReplanOnLoad.Every %s: must not be negative", p.Every)
 	case p.Looks < 0:
 		return fmt.Errorf("invalid ReplanOnLoad.Looks %d: must not be negative", p.Looks)
-	case p.Imbalance != 0 && !(p.Imbalance >= 1):
+	case p.Imbalance != 0 && !(p.Imbalance >= 1): // also rejects NaN
 		return fmt.Errorf("invalid ReplanOnLoad.Imbalance %g: must be at least 1, or 0 for the default", p.Imbalance)
 	}
 	return nil
@@ -282,17 +282,27 @@ func (cfg *HooksConfig) checkSession(session time.Duration) error {
 	return nil
 }
 
-// newGroup returns the component for a valid config. owner is nil for Hooks.
+// newGroup returns the classic protocol's component for a valid config. owner is nil for Hooks.
 func (cfg *HooksConfig) newGroup(emitter *events.Emitter, owner *classic.Owner) *classic.Group {
 	c := classic.Config{
 		Planner: planner.Config{
-			Classes: maps.Clone(cfg.Classes), Weights: cfg.Weights, Hold: planner.Hold(cfg.Hold), PlanTimeout: cfg.PlanTimeout, HonorRefusals: owner != nil,
+			Classes:       maps.Clone(cfg.Classes),
+			Weights:       cfg.Weights,
+			Hold:          planner.Hold(cfg.Hold),
+			PlanTimeout:   cfg.PlanTimeout,
+			HonorRefusals: owner != nil,
 		},
-		JoinData: cfg.JoinData, Lead: leadFunc(cfg.Lead), TakeoverDelay: cfg.TakeoverDelay, Announce: cfg.Announce,
-		ReplanOnLoad: replan.Policy(cfg.ReplanOnLoad), ReplanInterval: cfg.ReplanInterval,
-		Events: emitter, Panicked: panicked, Owner: owner,
+		JoinData:       cfg.JoinData,
+		Lead:           leadFunc(cfg.Lead),
+		TakeoverDelay:  cfg.TakeoverDelay,
+		Announce:       cfg.Announce,
+		ReplanOnLoad:   replan.Policy(cfg.ReplanOnLoad),
+		ReplanInterval: cfg.ReplanInterval,
+		Events:         emitter,
+		Panicked:       panicked,
+		Owner:          owner,
 	}
-	c.Traits, _ = cfg.Traits.encode()
+	c.Traits, _ = cfg.Traits.encode() // check has reported any error
 	for _, p := range cfg.Protocols {
 		c.Protocols = append(c.Protocols, p.resolve())
 	}

@@ -107,12 +107,12 @@
 //   - no call exceeds MaxBatch or begins while its partition is paused, and the first call after Seek
 //     begins at the new offset.
 //
-// The checks are relaxed for two session timeouts after the coordinator converts a classic group to KIP-848, for the
-// partitions that were being revoked then. If no leader has assigned partitions since the previous conversion, or
-// since the last join phase ended, that can be any. (The latter also needs the rebalance to restart, which the run
-// does not observe.)
+// The checks are relaxed for two session timeouts after the coordinator converts a classic group to KIP-848. This
+// applies to the partitions that were being revoked at the conversion. It applies to all partitions if no leader has
+// assigned any since the previous conversion, or since the last join phase ended. In the second case, Kafka frees the
+// partitions only if the rebalance has restarted, but the run cannot observe that.
 //
-// A classic member from before the conversion may overlap with another member, for at most a session
+// In that time, a classic member from before the conversion may overlap with another member, for at most a session
 // timeout plus one handler call. Commits may go backward ("rewinds"), and fencing tokens may fail to increase. The
 // output counts these violations as "excused", with one overlap per handler call. EVENTS=1 logs each overlap.
 //

@@ -43,7 +43,7 @@ func main() {
 				}
 				fmt.Println("has", e.Assigned)
 				select {
-				case <-owned:
+				case <-owned: // discard an unread assignment, so that the send never blocks
 				default:
 				}
 				owned <- e.Assigned
@@ -54,31 +54,36 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	ctx, end := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(context.Background())
 	go func() {
-		defer end()
+		defer cancel()
 		<-signaled.Done()
-		fmt.Println("draining")
-		if err := m.SetTraits(member.Traits{Draining: true}); err != nil {
-			log.Print(err)
-			return
-		}
-		timeout := time.After(*limit)
-		for {
-			select {
-			case has := <-owned:
-				if len(has) == 0 {
-					fmt.Println("drained")
-					return
-				}
-			case <-timeout: // for example, there is no other member
-				fmt.Println("drain timed out; leaving with partitions")
-				return
-			}
-		}
+		drain(m, owned, *limit)
 	}()
 	handle := func(context.Context, []*kgo.Record) error { return nil }
 	if err := m.RunUntil(ctx, handle); err != nil {
 		log.Fatal(err)
+	}
+}
+
+// drain asks the leader to move the member's partitions, and waits until it has none or the limit has passed.
+func drain(m *member.Member, owned <-chan []assign.TopicPartitions, limit time.Duration) {
+	fmt.Println("draining")
+	if err := m.SetTraits(member.Traits{Draining: true}); err != nil {
+		log.Print(err)
+		return
+	}
+	timeout := time.After(limit)
+	for {
+		select {
+		case assigned := <-owned:
+			if len(assigned) == 0 {
+				fmt.Println("drained")
+				return
+			}
+		case <-timeout: // for example, there is no other member
+			fmt.Println("drain timed out; leaving with partitions")
+			return
+		}
 	}
 }

@@ -84,7 +84,7 @@ func poll(ctx context.Context, what string, condition func(context.Context) erro
 // It queries each running node directly. A client's default routing would wait for unresponsive
 // nodes.
 func checkReady(ctx context.Context, ids []int32, seeds []string) error {
-	client, brokers, err := eachNode(ids, seeds)
+	client, brokers, err := newNodeClient(ids, seeds)
 	if err != nil {
 		return err
 	}
@@ -107,8 +107,8 @@ func checkReady(ctx context.Context, ids []int32, seeds []string) error {
 	return nil
 }
 
-// eachNode returns a client, and its brokers by ID.
-func eachNode(ids []int32, seeds []string) (*kgo.Client, map[int32]*kgo.Broker, error) {
+// newNodeClient returns a client, and its brokers by node ID. seeds[i] is the address of node ids[i].
+func newNodeClient(ids []int32, seeds []string) (*kgo.Client, map[int32]*kgo.Broker, error) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(seeds...), kgo.DialTimeout(2*time.Second),
 		kgo.RequestTimeoutOverhead(2*time.Second))
 	if err != nil {
@@ -124,7 +124,7 @@ func eachNode(ids []int32, seeds []string) (*kgo.Client, map[int32]*kgo.Broker, 
 // checkTopics checks once that each node knows each topic, with a leader for every partition that
 // has a running replica.
 func checkTopics(ctx context.Context, ids []int32, seeds, topics []string) error {
-	client, brokers, err := eachNode(ids, seeds)
+	client, brokers, err := newNodeClient(ids, seeds)
 	if err != nil {
 		return err
 	}

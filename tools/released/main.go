@@ -59,6 +59,7 @@ type writer struct {
 	body, constants, tags bytes.Buffer
 }
 
+// name returns the name under which the test imports p. If the name is taken, it gets the parent directory as a prefix.
 func (w *writer) name(p *types.Package) string {
 	if w.imports[p.Path()] == "" {
 		name := p.Name()
@@ -76,9 +77,11 @@ func (w *writer) text(t types.Type) string { return types.TypeString(t, w.name) 
 
 // nameable reports whether another package can name the type.
 func nameable(t types.Type) bool {
+	// Print each package as NUL, so that every part after the first begins with the name of a type.
 	s := types.TypeString(t, func(p *types.Package) string { return "\x00" })
 	for i, part := range strings.Split(s, "\x00.") {
-		if i > 0 && (part == "" || part[0] < 'A' || part[0] > 'Z') {
+		isExported := part != "" && 'A' <= part[0] && part[0] <= 'Z'
+		if i > 0 && !isExported {
 			return false
 		}
 	}
@@ -92,40 +95,40 @@ func (w *writer) packageOf(p *types.Package) {
 		if !object.Exported() {
 			continue
 		}
-		as := w.name(p) + "." + name
+		qualified := w.name(p) + "." + name
 		switch o := object.(type) {
 		case *types.Const:
 			if !nameable(o.Type()) {
 				continue
 			}
-			w.constant(as, o)
+			w.constant(qualified, o)
 		case *types.Var:
 			if nameable(o.Type()) {
-				fmt.Fprintf(&w.body, "var _ *%s = &%s\n", w.text(o.Type()), as)
+				fmt.Fprintf(&w.body, "var _ *%s = &%s\n", w.text(o.Type()), qualified)
 			}
 		case *types.Func:
-			w.function(as, o.Signature())
+			w.function(qualified, o.Signature())
 		case *types.TypeName:
-			w.typeOf(as, o)
+			w.typeOf(qualified, o)
 		}
 	}
 }
 
-func (w *writer) constant(as string, o *types.Const) {
+func (w *writer) constant(qualified string, o *types.Const) {
 	value := o.Val().ExactString()
 	if o.Val().Kind() == constant.Float {
 		f, _ := constant.Float64Val(o.Val())
 		value = strconv.FormatFloat(f, 'g', -1, 64)
 	}
 	if basic, ok := o.Type().Underlying().(*types.Basic); ok && basic.Info()&types.IsUntyped != 0 {
-		fmt.Fprintf(&w.constants, "same(t, %q, %s, %s)\n", as, as, value)
+		fmt.Fprintf(&w.constants, "same(t, %q, %s, %s)\n", qualified, qualified, value)
 		return
 	}
-	fmt.Fprintf(&w.constants, "same[%s](t, %q, %s, %s)\n", w.text(o.Type()), as, as, value)
+	fmt.Fprintf(&w.constants, "same[%s](t, %q, %s, %s)\n", w.text(o.Type()), qualified, qualified, value)
 }
 
-// filled returns placeholder type arguments, or false if a parameter is constrained.
-func filled(parameters *types.TypeParamList) ([]types.Type, bool) {
+// placeholderArguments returns int for each type parameter, or false if a parameter is constrained.
+func placeholderArguments(parameters *types.TypeParamList) ([]types.Type, bool) {
 	var arguments []types.Type
 	for p := range parameters.TypeParams() {
 		if !p.Constraint().Underlying().(*types.Interface).Empty() {
@@ -136,9 +139,14 @@ func filled(parameters *types.TypeParamList) ([]types.Type, bool) {
 	return arguments, true
 }
 
-func (w *writer) function(as string, s *types.Signature) {
+// typeArgumentList returns the source text of n placeholder arguments, such as "[int,int]".
+func typeArgumentList(n int) string {
+	return "[" + strings.TrimSuffix(strings.Repeat("int,", n), ",") + "]"
+}
+
+func (w *writer) function(qualified string, s *types.Signature) {
 	if s.TypeParams().Len() > 0 {
-		arguments, ok := filled(s.TypeParams())
+		arguments, ok := placeholderArguments(s.TypeParams())
 		if !ok {
 			return
 		}
@@ -146,17 +154,18 @@ func (w *writer) function(as string, s *types.Signature) {
 		if err != nil {
 			return
 		}
-		s, as = t.(*types.Signature), as+"["+strings.TrimSuffix(strings.Repeat("int,", len(arguments)), ",")+"]"
+		s = t.(*types.Signature)
+		qualified += typeArgumentList(len(arguments))
 	}
 	if nameable(s) {
-		fmt.Fprintf(&w.body, "var _ %s = %s\n", w.text(s), as)
+		fmt.Fprintf(&w.body, "var _ %s = %s\n", w.text(s), qualified)
 	}
 }
 
-func (w *writer) typeOf(as string, o *types.TypeName) {
+func (w *writer) typeOf(qualified string, o *types.TypeName) {
 	t := types.Unalias(o.Type())
 	if named, ok := t.(*types.Named); ok && named.TypeParams().Len() > 0 {
-		arguments, ok := filled(named.TypeParams())
+		arguments, ok := placeholderArguments(named.TypeParams())
 		if !ok {
 			return
 		}
@@ -164,25 +173,36 @@ func (w *writer) typeOf(as string, o *types.TypeName) {
 		if err != nil {
 			return
 		}
-		t, as = instance, as+"["+strings.TrimSuffix(strings.Repeat("int,", len(arguments)), ",")+"]"
+		t = instance
+		qualified += typeArgumentList(len(arguments))
 	}
 	if iface, ok := t.Underlying().(*types.Interface); ok {
-		w.implemented(as, iface)
+		w.implemented(qualified, iface)
 		return
 	}
-	fmt.Fprintf(&w.body, "var _ *%s\n", as)
+	fmt.Fprintf(&w.body, "var _ *%s\n", qualified)
 	if s, ok := t.Underlying().(*types.Struct); ok {
-		for i := range s.NumFields() {
-			f := s.Field(i)
-			if !f.Exported() || !nameable(f.Type()) {
-				continue
-			}
-			fmt.Fprintf(&w.body, "var _ *%s = &new(%s).%s\n", w.text(f.Type()), as, f.Name())
-			if s.Tag(i) != "" {
-				fmt.Fprintf(&w.tags, "tagged(t, *new(%s), %q, %q)\n", as, f.Name(), s.Tag(i))
-			}
+		w.fields(qualified, s)
+	}
+	w.methods(qualified, t)
+}
+
+// fields asserts the type and tag of each exported field.
+func (w *writer) fields(qualified string, s *types.Struct) {
+	for i := range s.NumFields() {
+		f := s.Field(i)
+		if !f.Exported() || !nameable(f.Type()) {
+			continue
+		}
+		fmt.Fprintf(&w.body, "var _ *%s = &new(%s).%s\n", w.text(f.Type()), qualified, f.Name())
+		if s.Tag(i) != "" {
+			fmt.Fprintf(&w.tags, "tagged(t, *new(%s), %q, %q)\n", qualified, f.Name(), s.Tag(i))
 		}
 	}
+}
+
+// methods asserts the signature of each exported method, as a method expression.
+func (w *writer) methods(qualified string, t types.Type) {
 	for method := range types.NewMethodSet(types.NewPointer(t)).Methods() {
 		f := method.Obj().(*types.Func)
 		s := f.Signature()
@@ -194,13 +214,13 @@ func (w *writer) typeOf(as string, o *types.TypeName) {
 			parameters = append(parameters, types.NewParam(0, nil, "", v.Type()))
 		}
 		expression := types.NewSignatureType(nil, nil, nil, types.NewTuple(parameters...), s.Results(), s.Variadic())
-		fmt.Fprintf(&w.body, "var _ %s = (*%s).%s\n", w.text(expression), as, f.Name())
+		fmt.Fprintf(&w.body, "var _ %s = (*%s).%s\n", w.text(expression), qualified, f.Name())
 	}
 }
 
 // implemented asserts that a user's type with today's methods implements the interface.
-func (w *writer) implemented(as string, iface *types.Interface) {
-	fmt.Fprintf(&w.body, "var _ %s\n", as)
+func (w *writer) implemented(qualified string, iface *types.Interface) {
+	fmt.Fprintf(&w.body, "var _ %s\n", qualified)
 	for m := range iface.Methods() {
 		if !m.Exported() || !nameable(m.Signature()) {
 			return
@@ -213,5 +233,5 @@ func (w *writer) implemented(as string, iface *types.Interface) {
 	for m := range iface.Methods() {
 		methods = append(methods, m.Name()+strings.TrimPrefix(w.text(m.Signature()), "func"))
 	}
-	fmt.Fprintf(&w.body, "var _ %s = interface{ %s }(nil)\n", as, strings.Join(methods, "; "))
+	fmt.Fprintf(&w.body, "var _ %s = interface{ %s }(nil)\n", qualified, strings.Join(methods, "; "))
 }

@@ -14,7 +14,7 @@ var ErrOutOfRange = errors.New("the offset is out of range")
 // A Gap is a range of offsets that the group expected, but that is not in the log.
 type Gap struct {
 	From    int64
-	Records int64 // at most, because transaction markers and compacted records count
+	Records int64 // an upper bound, because it includes transaction markers and compacted records
 	Next    int64 // where the partition continues; -1 if unknown
 	Deleted bool  // by retention; otherwise the log ends at From
 	Stored  bool  // the offset is from a handler's store, so resetting the group does not help
@@ -39,15 +39,15 @@ func (g Gap) Event(tp kgox.TopicPartition, stops bool) events.Event {
 	default:
 		cause = fmt.Errorf("the log ends at offset %d, %d before the group's offset", g.From, g.Records)
 	}
-	then := ""
+	suffix := ""
 	switch {
 	case stops && g.Stored:
-		then = "; change the offset that Start returns to one within the log, or set Config.OnOutOfRange to OutOfRangeReset"
+		suffix = "; change the offset that Start returns to one within the log, or set Config.OnOutOfRange to OutOfRangeReset"
 	case stops:
-		then = "; reset the group's offset to one within the log, or set Config.OnOutOfRange to OutOfRangeReset"
+		suffix = "; reset the group's offset to one within the log, or set Config.OnOutOfRange to OutOfRangeReset"
 	case g.Next >= 0:
-		then = fmt.Sprintf("; continuing at offset %d", g.Next)
+		suffix = fmt.Sprintf("; continuing at offset %d", g.Next)
 	}
 	return events.Event{Kind: events.OutOfRange, Topic: tp.Topic, Partition: tp.Partition, Offset: g.From, Records: int(g.Records),
-		Err: fmt.Errorf("%s[%d]: %w: %w%s", tp.Topic, tp.Partition, ErrOutOfRange, cause, then)}
+		Err: fmt.Errorf("%s[%d]: %w: %w%s", tp.Topic, tp.Partition, ErrOutOfRange, cause, suffix)}
 }
