@@ -52,15 +52,18 @@ func (s *weightSolver) makeRoom(full int32, budget *int) bool {
 func (s *weightSolver) findHop(from int32, before int, seen []bool, hops *[]hop, budget *int) (last int, found bool) {
 	for _, rank := range s.inLeavingOrder(from) {
 		if before != none {
-			if in := (*hops)[before].rank; rank == in || !s.fitsInPlaceOf(in, rank, from) {
+			arriving := (*hops)[before].rank
+			if rank == arriving || !s.fitsInPlaceOf(arriving, rank, from) {
 				continue
 			}
 		} else if s.count[from] <= s.p.caps.partitions[from] && s.weight[rank] == 0 {
 			continue // moving a weightless unit cannot satisfy a weight cap
 		}
 		lightest := int32(none)
-		for _, to := range s.p.kinds[s.p.lanes[s.lane[rank]].kind(s.unit[rank])].eligible {
-			if *budget--; *budget < 0 {
+		kind := s.p.lanes[s.lane[rank]].kind(s.unit[rank])
+		for _, to := range s.p.kinds[kind].eligible {
+			*budget--
+			if *budget < 0 {
 				return 0, false
 			}
 			if to == from {
@@ -101,14 +104,17 @@ func (s *weightSolver) makeHops(hops []hop, i int) {
 }
 
 // inLeavingOrder returns a member's units in the order in which to try moving them, normally
-// lightest first.
+// lightest first. If the member exceeds its weight cap, the units that would each remove the excess
+// come first, lightest first. The other units follow, heaviest first.
 func (s *weightSolver) inLeavingOrder(m int32) []int32 {
 	order := slices.Clone(s.held[m])
 	slices.Reverse(order)
 	if s.totalWeight[m] <= s.maxWeight[m]*(1+rounding) {
 		return order
 	}
-	enough := len(order) - s.lighterThan(s.held[m], s.totalWeight[m]-s.maxWeight[m])
-	slices.Reverse(order[:enough])
-	return append(order[enough:len(order):len(order)], order[:enough]...)
+	excess := s.totalWeight[m] - s.maxWeight[m]
+	split := len(order) - s.lighterThan(s.held[m], excess)
+	tooLight, heavyEnough := order[:split], order[split:]
+	slices.Reverse(tooLight)
+	return slices.Concat(heavyEnough, tooLight)
 }

@@ -124,6 +124,7 @@ func (s Solver) plan(a assign.Assignor, g assign.Group) (outcome Outcome, err er
 		Unmet:      append([]assign.Unmet{}, plan.Unmet...),
 	}
 	if s.Settle {
+		// Reuse the plan in each rebalance, as a leader does.
 		planned := assign.New(a.Name(), func(assign.Group) (assign.Plan, error) { return plan, nil })
 		settled, rounds, err := assign.Settle(g, planned, 0)
 		if err != nil {

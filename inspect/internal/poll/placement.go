@@ -18,10 +18,10 @@ const placementInterval = 30 * time.Second
 // polls metadata uses a placement.
 type placement struct {
 	*watcher
-	limited *rpc.Cluster
+	limited *rpc.Cluster           // shares the rate limit of the watch
 	running chan *rpc.OffsetsTopic // delivers the result of the check in flight, nil if none is
 	last    *rpc.OffsetsTopic      // the result of the last check
-	began   time.Time
+	began   time.Time              // when the last check began
 }
 
 func newPlacement(w *watcher) *placement {
@@ -30,7 +30,8 @@ func newPlacement(w *watcher) *placement {
 	return &placement{watcher: w, limited: limited}
 }
 
-// modulus returns the latest known modulus, and starts a check if one is due.
+// modulus returns the partition count with which the brokers were last known to hash group names. It
+// starts a check if one is due.
 func (p *placement) modulus(ctx context.Context, brokers []kmsg.MetadataResponseBroker, offsets kmsg.MetadataResponseTopic) int32 {
 	topic := rpc.OffsetsTopicFrom(&kmsg.MetadataResponse{Brokers: brokers, Topics: []kmsg.MetadataResponseTopic{offsets}})
 	modulus := int32(len(offsets.Partitions))
@@ -45,7 +46,8 @@ func (p *placement) modulus(ctx context.Context, brokers []kmsg.MetadataResponse
 	due := p.last == nil
 	if p.last != nil {
 		topic.KeepModulus(p.last)
-		due = p.last.ID != topic.ID || *p.last.Count != *topic.Count || time.Since(p.began) >= placementInterval
+		topicChanged := p.last.ID != topic.ID || *p.last.Count != *topic.Count
+		due = topicChanged || time.Since(p.began) >= placementInterval
 	}
 	if topic.Modulus != nil { // otherwise findRejected corrects the coordinators
 		modulus = *topic.Modulus

@@ -134,7 +134,7 @@ func (cluster *Cluster) Leaders(ctx context.Context, names []string, ids map[[16
 	return found
 }
 
-// Add merges the topics of a response into f.
+// Add merges the topics of a response into f. A topic without a name is stored under its ID in text form.
 func (f *LeaderLookup) Add(resp *kmsg.MetadataResponse) {
 	for i := range resp.Topics {
 		t := &resp.Topics[i]
@@ -240,7 +240,8 @@ func TopicProblem(name string, err error) problem.Problem {
 	return problem.From(err, name, fmt.Sprintf("read the leaders of the topic %q", name), fmt.Sprintf("DESCRIBE on the topic %q", name))
 }
 
-// TopicIDs returns the ID of each topic in resp, or a problem if it has none.
+// TopicIDs returns the ID of each topic in resp, for requests about share groups. It returns a problem
+// for each topic that has an error or no ID.
 func TopicIDs(resp *kmsg.MetadataResponse) (ids map[string][16]byte, rejected map[string]problem.Problem) {
 	ids, rejected = map[string][16]byte{}, map[string]problem.Problem{}
 	for _, topic := range resp.Topics {

@@ -2,7 +2,6 @@ package autobalance
 
 import (
 	"math"
-	"slices"
 	"time"
 
 	"github.com/groupkit/groupkit/internal/memberbytes"
@@ -21,14 +20,15 @@ type Sample struct {
 	Delayed   bool   // records wait on purpose, as in a retry topic
 }
 
-// Times are in seconds since the policy's first reading.
+// A note is the load that a partition's owner writes into its commit metadata. Durations are in seconds, and
+// times are in seconds since the policy's first reading.
 const (
-	staleNote     = 60  // the age from which a note's rate is outdated
-	seedExposure  = 100 // how much a note's rate is trusted
-	doubtExposure = 10  // how much a rate is trusted after the traffic has shifted
-	settling      = 30  // the time constant of partition.settled
-	linkLearning  = 180
-	linkLifetime  = 3600
+	staleNote     = 60   // the age from which a note's rate is outdated
+	seedExposure  = 100  // how much a note's rate is trusted
+	doubtExposure = 10   // how much a rate is trusted after the traffic has shifted
+	settling      = 30   // the time constant of partition.settled
+	linkLearning  = 180  // how long after a move the new owner's reports update a link
+	linkLifetime  = 3600 // how long after a move a link is kept
 )
 
 // A partition is what the leader knows about one partition.
@@ -38,7 +38,7 @@ type partition struct {
 	span    float64       // the time between them
 	history history
 	end     int64
-	endAt   float64
+	endAt   float64 // when end was read
 
 	committed int64
 	movedAt   float64 // when the commit last advanced, or there was no lag
@@ -51,12 +51,12 @@ type partition struct {
 
 	context meter.Context
 	cold    bool    // it has moved, and its cost is not measured yet
-	coldAt  float64 // when it last was
+	coldAt  float64 // when cold was last true
 
 	noteAt  time.Time // of the last note, by its writer's clock
-	noted   float64   // when that note was written
+	noted   float64   // when that note was written, by the policy's clock
 	report  report
-	since   float64 // of the first report by this writer
+	since   float64 // when the current writer first reported
 	settled float64 // the average of report.cost/report.slots
 	link    *link
 }
@@ -106,9 +106,11 @@ func (p *Policy) Observe(at time.Time, reading Reading) {
 	}
 	for topic, samples := range reading {
 		parts := p.topics[topic]
-		parts = append(parts, slices.Repeat([]partition{{end: -1, committed: -1, movedAt: now}}, len(samples)-len(parts))...)
+		for len(parts) < len(samples) {
+			parts = append(parts, partition{end: -1, committed: -1, movedAt: now})
+		}
 		p.topics[topic] = parts
-		changed := 0
+		changed := 0 // partitions whose rate has changed
 		for i, s := range samples {
 			parts[i].followSilence(now, s)
 			if parts[i].addOffsets(now, s) {
@@ -151,6 +153,7 @@ func (p *partition) addOffsets(now float64, s Sample) (changed bool) {
 	return changed
 }
 
+// addNote updates the partition from the note in its commit metadata, if it has one.
 func (p *partition) addNote(at time.Time, now, elapsed float64, s Sample) {
 	note, ok := memberbytes.ReadLoad(s.Metadata)
 	if ok && !note.At.Equal(p.noteAt) {
@@ -199,7 +202,8 @@ func (p *partition) addReport(now, elapsed float64, note memberbytes.Load, write
 	if r.writer != p.report.writer || p.report.cost == 0 {
 		p.since = now
 		p.link = nil
-		if p.report.writer != "" && r.writer != "" && r.noted-p.report.noted < 2*linkLearning {
+		knowsBothWriters := p.report.writer != "" && r.writer != ""
+		if knowsBothWriters && r.noted-p.report.noted < 2*linkLearning {
 			p.link = &link{from: p.report, at: now}
 		}
 	}

@@ -34,7 +34,7 @@ func TestAReplanDuringARebalanceStaysPendingUntilAPlanIsAdopted(t *testing.T) {
 	l.rebalance(4, l.member("me"))
 	got := l.plan(4, l.member("me", 0, 1, 2, 3), l.member("new"))
 	if calls != 2 || !l.trigger.atAttach {
-		t.Fatalf("got %d calls of OnPlan and follow-up %t, want 2 and true", calls, l.trigger.atAttach)
+		t.Fatalf("got %d calls of OnPlan and a rebalance pending until Attach: %t, want 2 and true", calls, l.trigger.atAttach)
 	}
 	l.sync(encodeAssignment(got["me"]...))
 

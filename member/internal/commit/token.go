@@ -51,12 +51,13 @@ func (c *Committer) metadataPrefix(as identity) string {
 	return as.member + memberbytes.FenceNote + strconv.FormatInt(bound, 10)
 }
 
-// notes returns the rest of a partition's metadata: the token of Claim, also of an earlier owner, the notes
-// about the offset, and the result of Config.Note. The caller holds requestMu.
+// notes returns the rest of a partition's metadata: the fencing token that this or an earlier owner has
+// claimed, the notes about the offset, and the result of Config.Note. The caller holds requestMu.
 func (c *Committer) notes(p Partition, cluster string, offset int64) (notes string) {
 	o := p.Offsets()
 	if token := c.owners[p]; token > 0 {
-		notes = memberbytes.OwnerNote + strconv.FormatInt(token, 10) + o.Passed.Note(offset) // only Start needs the range
+		notes = memberbytes.OwnerNote + strconv.FormatInt(token, 10)
+		notes += o.Passed.Note(offset) // only PartitionHandler.Start needs the range, and it always has a token
 	}
 	notes += memberbytes.TopicOffset{Cluster: cluster, TopicID: o.TopicID, Offset: offset}.Note()
 	if c.cfg.Note != nil && !c.omitNote {
@@ -84,7 +85,7 @@ func (c *Committer) readTokens(ctx context.Context, parts []Partition) error {
 	}
 
 	owners := make(map[Partition]int64)
-	for _, p := range c.cfg.Partitions() { // which drops released partitions
+	for _, p := range c.cfg.Partitions() { // copy only these, to forget released partitions
 		if token, read := c.owners[p]; read {
 			owners[p] = token
 		}
@@ -133,8 +134,9 @@ func (c *Committer) StoreToken(t *leadership.Term, owned func() (int32, []assign
 	}
 }
 
-// tokenBound returns the number to store for t. It is one above a raised token, because in the generation
-// that equals the stored number, a leader cannot tell that number from an ordinary commit's.
+// tokenBound returns the number to store for t. That is its token, plus 1 if the token was raised above the
+// generation. Ordinary commits store their generation, so once the generation equals the stored number, a
+// leader cannot tell whether an earlier term has used that number as its token.
 func tokenBound(t *leadership.Term) int64 {
 	if t.Token() > int64(t.Info().Generation) {
 		return t.Token() + 1
@@ -159,7 +161,8 @@ func (c *Committer) rewriteMetadata(t *leadership.Term, owned func() (int32, []a
 		}
 	}
 	if len(parts) == 0 {
-		return false, generation >= 0
+		awaitsAssignment := generation < 0
+		return false, !awaitsAssignment
 	}
 	commits, err := request.Commits(ctx, c.cfg.Channel, parts)
 	if err != nil {
@@ -210,7 +213,9 @@ func (c *Committer) recommitOne(ctx context.Context) (done bool) {
 		if o.Revoking || o.Released || o.Deleted || o.Committed.Offset < 0 {
 			continue
 		}
-		return c.commitLocked(ctx, []Partition{p}, func(Partition) (kgo.EpochOffset, bool) { return o.Committed, true }) == nil
+		sameOffset := func(Partition) (kgo.EpochOffset, bool) { return o.Committed, true }
+		err := c.commitLocked(ctx, []Partition{p}, sameOffset)
+		return err == nil
 	}
 	return false
 }

@@ -21,5 +21,6 @@ func (b binding) done() <-chan struct{} {
 	return b.ctx.Done()
 }
 
-// holdsCommit reports whether the position may be committed only after a successful Close.
+// holdsCommit reports whether the position may be committed only after a successful Close. That is the case
+// once a started handler is closing, or its context is canceled.
 func (b binding) holdsCommit(closing bool) bool { return b.started && (closing || b.hasEnded()) }

@@ -31,20 +31,21 @@ func (r *Run) watchStalls() {
 		for _, p := range r.consumer.sorted() {
 			executors = p.appendExecutors(executors)
 		}
-		_, suspended := r.cfg.Session.Lease()
+		_, leaseErr := r.cfg.Session.Lease()
+		suspended := leaseErr != nil
 		now := time.Now()
 		for _, ex := range executors {
-			if at := ex.lastProgress(now, suspended != nil); at.After(latest) {
+			if at := ex.lastProgress(now, suspended); at.After(latest) {
 				latest = at
 			}
 		}
 		for _, ex := range executors {
-			e, hangs := ex.checkStall(now, r.cfg.StallTimeout, latest)
-			if e.Kind != "" {
-				r.consumer.emit(e)
+			event, hangs := ex.checkStall(now, r.cfg.StallTimeout, latest)
+			if event.Kind != "" {
+				r.consumer.emit(event)
 			}
 			if hangs {
-				r.stalled(ex, e.Err)
+				r.applyOnStall(ex, event.Err)
 			}
 		}
 		r.consumer.refusals.update()
@@ -85,19 +86,20 @@ func startStallState(s lifecycle.State) stallState {
 	return stallReturned
 }
 
-// stalled applies Config.OnStall.
-func (r *Run) stalled(ex *executor, cause error) {
+// applyOnStall applies Config.OnStall to the stalled call of ex.
+func (r *Run) applyOnStall(ex *executor, cause error) {
 	switch r.cfg.OnStall {
 	case StallRelease:
-		if c, first := ex.evict(); first {
-			c.end(cause)
+		call, first := ex.evict()
+		if first {
+			call.end(cause)
 			r.consumer.refusals.add(ex.partition.id, ex.partition.handlerStallState)
 		}
 	case StallLeave:
-		c, _ := ex.evict()
+		call, _ := ex.evict()
 		r.cfg.Leave(cause) // first, so that the handler is not called again
-		if c != nil {
-			c.end(cause)
+		if call != nil {
+			call.end(cause)
 		}
 	}
 }

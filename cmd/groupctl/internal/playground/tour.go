@@ -20,37 +20,42 @@ type Tour struct {
 
 // A guide tracks the progress of the tour. The engine's lock guards all fields.
 type guide struct {
-	step   int
-	done   []Action
-	over   int // the number of completed actions
-	before State
-	since  int64 // the version before the last action
-	late   time.Time
+	step      int
+	started   []Action  // the step's actions so far; the last may not have taken effect yet
+	completed int       // how many of them have taken effect
+	before    State     // the state before the last action
+	since     int64     // the version before the last action
+	late      time.Time // when the last action times out
 }
 
 // progressLocked marks the last action as completed if it has taken effect, and returns the progress.
 func (g *guide) progressLocked(steps []Step, now State, events []Event) Tour {
 	step := steps[g.step]
-	if g.over < len(g.done) && step.acts[g.over].over(g.before, now, g.done[g.over]) {
-		g.over++
+	if g.completed < len(g.started) {
+		act, action := step.acts[g.completed], g.started[g.completed]
+		if act.over(g.before, now, action) {
+			g.completed++
+		}
 	}
 	t := Tour{Step: step.ID, Say: step.end, Next: "Next step", Told: []string{}}
-	t.Ended = g.over == len(step.acts)
-	t.Waits = g.over < len(g.done)
+	t.Ended = g.completed == len(step.acts)
+	t.Waits = g.completed < len(g.started)
 	switch {
 	case t.Ended && g.step == len(steps)-1:
 		t.Next = "Restart the tour"
 	case t.Waits:
-		t.Say, t.Next = step.acts[g.over].say, "Waiting…"
+		t.Say, t.Next = step.acts[g.completed].say, "Waiting…"
 		if time.Now().After(g.late) {
 			t.Waits, t.Next = false, StartAll
 		}
 	case !t.Ended:
-		t.Say, t.Next = step.acts[g.over].say, cmp.Or(step.acts[g.over].do(now, g.done).String(), StartAll)
+		next := step.acts[g.completed]
+		t.Say = next.say
+		t.Next = cmp.Or(next.do(now, g.started).String(), StartAll)
 	}
 	for _, e := range events {
 		concerns := e.About == step.about && (step.about != AboutPartition || strings.Contains(e.Text, step.Shows))
-		if len(g.done) > 0 && e.version > g.since && (e.About == AboutAction || concerns) && len(t.Told) < 2 {
+		if len(g.started) > 0 && e.version > g.since && (e.About == AboutAction || concerns) && len(t.Told) < 2 {
 			t.Told = append(t.Told, e.Text)
 		}
 	}
@@ -103,11 +108,11 @@ func (e *Engine) advance() error {
 		e.mu.Unlock()
 		return e.visit(at)
 	}
-	action := steps[g.step].acts[g.over].do(now, g.done)
+	action := steps[g.step].acts[g.completed].do(now, g.started)
 	g.before = now
 	g.since = e.version
 	g.late = time.Now().Add(e.actionTimeout)
-	g.done = append(g.done, action)
+	g.started = append(g.started, action)
 	e.mu.Unlock()
 	if action.Do == AddGroup {
 		action.Group = e.nameOf(action.Group)
@@ -115,7 +120,7 @@ func (e *Engine) advance() error {
 	err := e.do(action)
 	if err != nil {
 		e.mu.Lock()
-		g.done = g.done[:len(g.done)-1]
+		g.started = g.started[:len(g.started)-1]
 		e.notifyLocked()
 		e.mu.Unlock()
 		return err
