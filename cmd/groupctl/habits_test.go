@@ -34,6 +34,11 @@ func TestFlagErrorsSayWhatToType(t *testing.T) {
 		"watch --group billing":         "'groupctl watch groups GROUP'",
 		"group rest billing --to start": `no command "rest"; did you mean`,
 		"grup reset billing --to start": `no command "grup"; did you mean group`,
+		"group --to start rest billing": `no command "rest"; did you mean`,
+		"group --execute rest billing":  `no command "rest"; did you mean`,
+		"-b x --to start grup reset g":  `no command "grup"; did you mean group`,
+		"group --execute reset billing": "unknown flag --execute",
+		"group list --fromat json":      "unknown flag --fromat; did you mean --format?",
 	} {
 		runArgs(t, strings.Fields(args)...).wantCode(exit.Usage).wantStderr(want)
 	}

@@ -3,6 +3,7 @@ package cmdline
 import (
 	"errors"
 	"fmt"
+	"io"
 	"strconv"
 	"strings"
 
@@ -12,10 +13,11 @@ import (
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 )
 
-// FlagError converts an error from pflag to a usage error that says what to pass instead.
-func FlagError(command *cobra.Command, err error) error {
-	if args := command.Flags().Args(); command.HasSubCommands() && len(args) > 0 {
-		return NeedCommand(command, args) // the flag may be valid for the command that was meant
+// FlagError converts an error from pflag to a usage error that says what to pass instead. args
+// is the whole command line.
+func FlagError(command *cobra.Command, args []string, err error) error {
+	if name := unknownCommand(command, args); name != "" {
+		return NeedCommand(command, []string{name}) // the flag may be valid for the command that was meant
 	}
 	help := fmt.Sprintf("; see '%s --help'", command.CommandPath())
 	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
@@ -52,6 +54,38 @@ func FlagError(command *cobra.Command, err error) error {
 	return exit.Usagef("%v%s", err, help)
 }
 
+// unknownCommand returns the word that stands where parent expects a subcommand, or "" if that word is
+// valid or missing. It skips the flags of all subcommands, so that a flag's value is not taken for the word.
+func unknownCommand(parent *cobra.Command, args []string) string {
+	if !parent.HasSubCommands() {
+		return ""
+	}
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	flags.SetOutput(io.Discard)
+	addAllFlags(flags, parent)
+	// Both errors are harmless: Find has already led to parent, and the words before a bad flag are kept.
+	_, rest, _ := parent.Root().Find(args)
+	_ = flags.ParseAll(rest, func(*pflag.Flag, string) error { return nil })
+
+	name := flags.Arg(0)
+	if found, _, _ := parent.Find([]string{name}); found != parent {
+		return ""
+	}
+	return name
+}
+
+// addAllFlags adds the flags of command and its descendants. The first flag with a name or shorthand wins.
+func addAllFlags(flags *pflag.FlagSet, command *cobra.Command) {
+	command.Flags().VisitAll(func(flag *pflag.Flag) {
+		if flags.Lookup(flag.Name) == nil && flags.ShorthandLookup(flag.Shorthand) == nil {
+			flags.AddFlag(flag)
+		}
+	})
+	for _, child := range command.Commands() {
+		addAllFlags(flags, child)
+	}
+}
+
 // commandForGroup returns the words to type before a group id: those of command if it takes groups, and
 // otherwise those of 'group describe'.
 func commandForGroup(command *cobra.Command) string {
@@ -70,7 +104,8 @@ func commandForGroup(command *cobra.Command) string {
 func similarFlags(command *cobra.Command, name string) []string {
 	names := &cobra.Command{SuggestionsMinimumDistance: 2}
 	command.Flags().VisitAll(func(flag *pflag.Flag) {
-		if !flag.Hidden {
+		isAlias := CanonicalName(flag) != flag.Name
+		if !flag.Hidden || isAlias {
 			names.AddCommand(&cobra.Command{Use: flag.Name, Run: func(*cobra.Command, []string) {}})
 		}
 	})

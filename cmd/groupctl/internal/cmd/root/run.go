@@ -26,7 +26,7 @@ func Run(ctx context.Context, args []string, env session.Environment) int {
 	help := &errorWriter{out: env.Stdout}
 	root := NewCommand(s)
 	root.SetOut(help)
-	state := checkUsage(root)
+	state := checkUsage(root, args)
 	root.SetArgs(args)
 	command, err := root.ExecuteContextC(ctx)
 	if err == nil && help.err != nil {
@@ -86,11 +86,11 @@ type parseState struct {
 
 // checkUsage adds argument validation to cobra's built-in commands. It also records when a command
 // starts, because any error before that is a usage error.
-func checkUsage(root *cobra.Command) *parseState {
+func checkUsage(root *cobra.Command, args []string) *parseState {
 	state := &parseState{}
 	root.SetFlagErrorFunc(func(command *cobra.Command, err error) error {
 		state.flagError = true
-		return cmdline.FlagError(command, err)
+		return cmdline.FlagError(command, args, err)
 	})
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
