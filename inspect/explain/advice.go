@@ -154,7 +154,7 @@ var (
 	adviceExpectPartitions = "Nothing, if partitions were added on purpose: the group needs one rebalance to assign them. If that is disruptive, add partitions at a time when the group can pause."
 
 	adviceReadLogs = advice{
-		consumers: "Check the members' logs at these times, or pass them with --events. A member triggers a rebalance when its subscription or metadata changes, when it is the leader and sees that topics changed, and when it rejoins after an error.",
+		consumers: "Pass the members' logs with --events, above all the leader's, or check them at these times. A member triggers a rebalance when its subscription or metadata changes, when it is the leader and sees that topics changed, and when it rejoins after an error. A groupkit member also triggers one to retry a failed assignor, to release a stalled partition (StallRelease), and for Replan.",
 		connect:   "Check the workers' logs at these times.",
 		streams:   "Check the instances' logs at these times.",
 	}

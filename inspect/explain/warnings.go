@@ -86,7 +86,27 @@ func unquotedWarnings(h *history, findings []*finding) []*finding {
 	}
 	f.Members = sortedRefs(members)
 	f.Says = fmt.Sprintf("The members' logs have warnings: %s.", abbreviateList(kinds, ", "))
+	// This verdict replaces Fine, which would list the rebalances that the warnings led to.
+	if reasons := requestReasons(h); len(reasons) > 0 {
+		f.Says += fmt.Sprintf(" The leader's reasons for requested rebalances: %s.", abbreviateList(reasons, "; "))
+	}
 	return []*finding{f}
+}
+
+// requestReasons returns the distinct reasons that the leader logged for requested rebalances, latest first.
+func requestReasons(h *history) []string {
+	var reasons []string
+	seen := map[string]bool{}
+	for _, r := range slices.Backward(h.rebalances) {
+		if !r.isQuiet() || !r.isRequested() {
+			continue
+		}
+		if reason := r.describeCauses(); reason != "" && !seen[reason] {
+			seen[reason] = true
+			reasons = append(reasons, reason)
+		}
+	}
+	return reasons
 }
 
 // isCurrentWarning reports whether an observation is a warning that is recent or still applies.
