@@ -107,19 +107,25 @@ func (b *brokerHooks) OnBrokerThrottle(_ kgo.BrokerMetadata, interval time.Durat
 	each(b.all, func(h kgo.HookBrokerThrottle) { h.OnBrokerThrottle(b.broker, interval, afterResponse) })
 }
 
-// A refusalHook remembers whether the last connection was refused. kgo retries that silently until a write times out.
-type refusalHook struct{ last atomic.Pointer[error] }
+// A RefusalHook remembers whether the last connection was refused. kgo retries that silently until a request times
+// out. The zero value is ready to use.
+type RefusalHook struct{ last atomic.Pointer[error] }
 
-func (h *refusalHook) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+// OnBrokerConnect implements kgo.HookBrokerConnect.
+func (h *RefusalHook) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
 	h.last.Store(new(kgox.ExplainRefusal(err)))
 }
 
-// explain adds the refusal, if any, to the error of a write.
-func (h *refusalHook) explain(err error) error {
+// Explain adds the refusal, if any, to the error of a request.
+func (h *RefusalHook) Explain(err error) error {
+	err = kgox.ExplainRefusal(err)
+	if kgox.IsRefusal(err) {
+		return err
+	}
 	last := h.last.Load()
 	timedOut := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, kgo.ErrRecordTimeout)
 	if timedOut && last != nil && kgox.IsRefusal(*last) {
 		return fmt.Errorf("%w: %w", err, *last)
 	}
-	return kgox.ExplainRefusal(err)
+	return err
 }

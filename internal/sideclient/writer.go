@@ -31,7 +31,7 @@ type Writer struct {
 
 	alone      chan struct{} // semaphore held by writeAlone
 	compressor *compressor   // used by writeAlone
-	refusals   refusalHook
+	refusals   RefusalHook
 
 	mu      sync.Mutex
 	current map[mode]*producer // nil after Close
@@ -96,7 +96,7 @@ func (w *Writer) Write(ctx context.Context, records ...*kgo.Record) (written int
 				err = w.writeAlone(ctx, rest[i])
 			}
 			if err != nil {
-				return written, w.refusals.explain(err)
+				return written, w.refusals.Explain(err)
 			}
 			written++
 		}

@@ -24,17 +24,19 @@ type producer struct {
 	close       func()
 	offsets     *offsetStore
 	requests    *requestWatch
+	refusals    *sideclient.RefusalHook
 	coordinator legacyCoordinator
 }
 
 func newProducer(r *run, offsets *offsetStore) (*producer, error) {
 	requests := new(requestWatch)
-	client, err := r.newClient(offsets.transactionalID(), requests)
+	refusals := new(sideclient.RefusalHook)
+	client, err := r.newClient(offsets.transactionalID(), requests, refusals)
 	if err != nil {
 		return nil, err
 	}
 	return &producer{
-		run: r, client: client, close: sync.OnceFunc(client.Close), offsets: offsets, requests: requests,
+		run: r, client: client, close: sync.OnceFunc(client.Close), offsets: offsets, requests: requests, refusals: refusals,
 		coordinator: legacyCoordinator{client: client, group: r.group},
 	}, nil
 }
@@ -46,7 +48,8 @@ func (p *producer) bounded(ctx context.Context, doing string, f func(context.Con
 	defer cancel()
 	keep := context.AfterFunc(ctx, p.close)
 	err := f(ctx)
-	if !keep() {
+	closed := !keep()
+	if closed && !errors.Is(err, context.Cause(ctx)) {
 		err = errors.Join(context.Cause(ctx), err)
 	}
 	switch {
@@ -57,7 +60,7 @@ func (p *producer) bounded(ctx context.Context, doing string, f func(context.Con
 	case errors.Is(err, kerr.GroupAuthorizationFailed):
 		err = &aclError{err, fmt.Sprintf("READ on the group %q", p.run.group)}
 	}
-	return fmt.Errorf("the producer %q cannot %s: %w", p.offsets.transactionalID(), doing, err)
+	return fmt.Errorf("the producer %q cannot %s: %w", p.offsets.transactionalID(), doing, p.refusals.Explain(err))
 }
 
 // An aclError is a request that the brokers denied.
