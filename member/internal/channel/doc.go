@@ -13,8 +13,8 @@
 //     a session timeout.
 //   - A request without a response in a time that derives from the session timeout closes its connection.
 //     A caller that stops waiting does not, so a slow broker causes no reconnects.
-//   - Failures back off, and idle connections close after kgo.ConnIdleTimeout. At a connection limit, kgo's
-//     idle connections to seed brokers close at once.
+//   - Failures back off, and idle connections close after kgo.ConnIdleTimeout. If a new connection is refused
+//     or times out, as at a connection limit, kgo's idle connections to seed brokers close at once.
 //
 // The connections use the client's dialer, TLS, SASL, client ID, logger and broker hooks.
 //

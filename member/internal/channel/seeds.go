@@ -1,8 +1,11 @@
 package channel
 
 import (
+	"context"
+	"errors"
 	"maps"
 	"net"
+	"os"
 	"sync"
 
 	"github.com/groupkit/groupkit/internal/kgox"
@@ -33,8 +36,11 @@ func (s *seedConns) connected(broker int32, conn net.Conn, err error) {
 
 // makeRoom closes the idle connections if err indicates a connection limit. A seed's address does not show which
 // broker it leads to.
+//
+// Kafka closes a connection beyond max.connections.per.ip, but leaves one beyond max.connections unaccepted until it
+// times out. Closing earlier would cost a broker that is only slow another handshake.
 func (s *seedConns) makeRoom(err error) {
-	if !kgox.IsConnectionLimit(err) {
+	if !kgox.IsConnectionLimit(err) && !isTimeout(err) {
 		return
 	}
 	s.mu.Lock()
@@ -43,4 +49,9 @@ func (s *seedConns) makeRoom(err error) {
 	for _, conn := range conns {
 		kgox.CloseIfIdle(conn)
 	}
+}
+
+// isTimeout reports whether a dial or handshake timed out.
+func isTimeout(err error) bool {
+	return errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)
 }

@@ -3,6 +3,8 @@ package fetch
 import (
 	"context"
 	"errors"
+	"fmt"
+	"os"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -28,7 +30,7 @@ type broker struct {
 	failed    time.Time          // the last fetch; zero if it succeeded or was canceled
 	validated time.Time          // kgo's last truncation check, which precedes a partition's first fetch
 	probed    time.Time          // for a dropped connection
-	refused   blocked.TimedError // a new connection, since the last successful fetch
+	refused   blocked.TimedError // a new connection that was refused or timed out, since the last successful fetch
 
 	// A rewind cancels the dials and fetches of all brokers, so a broker that needs longer than rewindInterval
 	// would never deliver. Each may therefore hold back the next rewind until it has completed a fetch.
@@ -49,6 +51,9 @@ func (b *broker) isFetching() bool { return !b.sent.IsZero() }
 // has canceled it.
 func (b *broker) dialed(now time.Time, took time.Duration, err error) {
 	if err := kgox.ExplainRefusal(err); kgox.IsRefusal(err) {
+		b.refused = blocked.TimedError{Err: err, At: now}
+	} else if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded) {
+		err = fmt.Errorf("a new connection timed out; check that the broker is reachable, and not at a connection limit (max.connections): %w", err)
 		b.refused = blocked.TimedError{Err: err, At: now}
 	}
 	switch {

@@ -125,7 +125,7 @@ func (h *Hook) facts() blocked.Facts {
 	return blocked.Facts{LastWire: h.failure, Saturated: h.saturated}
 }
 
-// refusal returns the last connection that a broker refused, unless a fetch has succeeded since.
+// refusal returns the last connection that a broker refused or let time out, unless a fetch has succeeded since.
 func (h *Hook) refusal(node int32) blocked.TimedError {
 	h.mu.Lock()
 	defer h.mu.Unlock()
