@@ -113,7 +113,10 @@ type RefusalHook struct{ last atomic.Pointer[error] }
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.
 func (h *RefusalHook) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
-	h.last.Store(new(kgox.ExplainRefusal(err)))
+	interrupted := errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, kgo.ErrClientClosed)
+	if !interrupted { // the request's own timeout must not hide its cause
+		h.last.Store(new(kgox.ExplainRefusal(err)))
+	}
 }
 
 // Explain adds the refusal, if any, to the error of a request.
