@@ -128,8 +128,14 @@ func describeTraitChange(old, m *assign.Member) string {
 		return "MaxWeight " + describeLimitChange(m.MaxWeight, old.MaxWeight)
 	case old.Rack != m.Rack:
 		return fmt.Sprintf("rack %q instead of %q", m.Rack, old.Rack)
+	case !slices.EqualFunc(old.Refused, m.Refused, samePartitions):
+		return "refused partitions"
 	}
 	return "labels"
+}
+
+func samePartitions(a, b assign.TopicPartitions) bool {
+	return a.Topic == b.Topic && slices.Equal(a.Partitions, b.Partitions)
 }
 
 // describeLimitChange describes the change of a limit for which 0 means none.

@@ -42,6 +42,10 @@ func TestEachChangedTraitIsACause(t *testing.T) {
 	l := newLeader(t, Config{})
 	l.rebalance(4, l.member("me"), l.member("you"))
 	labels := map[string]string{"a": "b"}
+	refusing, err := groupmeta.WithRefused(memberbytes.Traits{}, map[string][]int32{"t": {0}})
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, step := range []struct {
 		want   string
 		traits memberbytes.Traits
@@ -53,6 +57,7 @@ func TestEachChangedTraitIsACause(t *testing.T) {
 		{"labels", memberbytes.Traits{Capacity: 2, MaxWeight: 2.5, Labels: labels}},
 		{"started draining", memberbytes.Traits{Capacity: 2, MaxWeight: 2.5, Labels: labels, Draining: true}},
 		{"stopped draining", memberbytes.Traits{}},
+		{"refused partitions", refusing},
 	} {
 		l.wantReason("traits you: "+step.want, 4, l.member("me"), l.memberWith("you", step.traits))
 	}
