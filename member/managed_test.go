@@ -99,6 +99,28 @@ func TestManagedDeadLetterContinuesAfterRefusedLogins(t *testing.T) {
 	})
 }
 
+func TestManagedHealthNamesTheRefusedLoginOfOutput(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		cluster := kafkatest.NewCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "t", "out"))
+		login, refused := requireLogins(cluster)
+		var m atomic.Pointer[member.Member]
+		r := startRun(t, cluster, nil, func(ctx context.Context, _ []*kgo.Record) error {
+			return m.Load().Produce(ctx, &kgo.Record{Topic: "out"})
+		}, append([]kgo.Opt{login}, defaultTimeouts...)...)
+		m.Store(r.Member)
+		time.Sleep(10 * time.Second)
+		refused.Store(true)
+		produce(t, cluster, 1, 1)
+		time.Sleep(2 * time.Minute)
+		if h := r.Health(); strings.Count(h.String(), "refused the login") != 1 {
+			t.Errorf("the member is %v, want it to name the refused login once", h)
+		}
+		refused.Store(false)
+		time.Sleep(time.Minute)
+		committedAt(t, r, 1)
+	})
+}
+
 func TestManagedHealthNamesAConnectionLimit(t *testing.T) {
 	for limit := range 3 { // a member needs three connections, and another to join
 		t.Run(fmt.Sprint(limit), func(t *testing.T) {

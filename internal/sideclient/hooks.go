@@ -119,16 +119,25 @@ func (h *RefusalHook) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ n
 	}
 }
 
+// Last returns the refusal of the last connection, or nil.
+func (h *RefusalHook) Last() error {
+	last := h.last.Load()
+	if last == nil || !kgox.IsRefusal(*last) {
+		return nil
+	}
+	return *last
+}
+
 // Explain adds the refusal, if any, to the error of a request.
 func (h *RefusalHook) Explain(err error) error {
 	err = kgox.ExplainRefusal(err)
 	if kgox.IsRefusal(err) {
 		return err
 	}
-	last := h.last.Load()
+	last := h.Last()
 	timedOut := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, kgo.ErrRecordTimeout)
-	if timedOut && last != nil && kgox.IsRefusal(*last) {
-		return fmt.Errorf("%w: %w", err, *last)
+	if timedOut && last != nil {
+		return fmt.Errorf("%w: %w", err, last)
 	}
 	return err
 }

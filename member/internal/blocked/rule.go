@@ -122,6 +122,8 @@ type Facts struct {
 	LastFetch TimedError // the last fetch error of the partition
 	LastWire  TimedError // the last fetch request that got no response, from any broker
 	Saturated time.Time  // when a fetch response last came near kgo.FetchMaxBytes
+
+	LastRefusal error // of the client's last new connection; nil if the broker accepted it
 }
 
 // Limits is the part of the configuration that the rule depends on.

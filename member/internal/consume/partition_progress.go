@@ -83,6 +83,9 @@ func (p *partition) judgeLocked(now time.Time, f blocked.Facts, limits blocked.L
 		}
 	}
 	v := w.Judge(now, f, limits)
+	if errors.Is(v.Err, errUnacknowledged) && f.LastRefusal != nil { // kgo retries a refused connection silently
+		v.Err = fmt.Errorf("%w: %w", v.Err, f.LastRefusal)
+	}
 	if v.Err != nil && !v.Reported {
 		v.Err = fmt.Errorf("%s[%d] is blocked: %w", p.id.Topic, p.id.Partition, v.Err)
 	}
