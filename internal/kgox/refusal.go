@@ -1,7 +1,9 @@
 package kgox
 
 import (
+	"context"
 	"errors"
+	"os"
 	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -47,6 +49,11 @@ func IsRefusal(err error) bool {
 // IsConnectionLimit reports whether a connection limit is the likely cause of a failed connection.
 func IsConnectionLimit(err error) bool {
 	return IsRefusal(ExplainRefusal(err)) && !errors.Is(err, kerr.SaslAuthenticationFailed)
+}
+
+// IsTimeout reports whether a dial or handshake timed out.
+func IsTimeout(err error) bool {
+	return errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)
 }
 
 // explainEarlyClose names connection limits if err ended a connection on which the broker had sent nothing.

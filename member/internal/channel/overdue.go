@@ -69,7 +69,7 @@ func (c *Channel) OnBrokerConnect(broker kgo.BrokerMetadata, took time.Duration,
 	}
 	// Kafka's handshake has a connection, and a timeout of its own. A TLS handshake ends with the dialer's
 	// context. So do the dials of throughKgo, but after one period.
-	if isTimeout(err) && (conn != nil || took >= 2*c.period) && broker.NodeID >= 0 && w.conns.conn == nil {
+	if kgox.IsTimeout(err) && (conn != nil || took >= 2*c.period) && broker.NodeID >= 0 && w.conns.conn == nil {
 		w.hung = brokerAt(broker.NodeID, broker.Host, broker.Port)
 	}
 }

@@ -1,11 +1,8 @@
 package channel
 
 import (
-	"context"
-	"errors"
 	"maps"
 	"net"
-	"os"
 	"sync"
 
 	"github.com/groupkit/groupkit/internal/kgox"
@@ -40,7 +37,7 @@ func (s *seedConns) connected(broker int32, conn net.Conn, err error) {
 // Kafka closes a connection beyond max.connections.per.ip, but leaves one beyond max.connections unaccepted until it
 // times out. Closing earlier would cost a broker that is only slow another handshake.
 func (s *seedConns) makeRoom(err error) {
-	if !kgox.IsConnectionLimit(err) && !isTimeout(err) {
+	if !kgox.IsConnectionLimit(err) && !kgox.IsTimeout(err) {
 		return
 	}
 	s.mu.Lock()
@@ -49,9 +46,4 @@ func (s *seedConns) makeRoom(err error) {
 	for _, conn := range conns {
 		kgox.CloseIfIdle(conn)
 	}
-}
-
-// isTimeout reports whether a dial or handshake timed out.
-func isTimeout(err error) bool {
-	return errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)
 }

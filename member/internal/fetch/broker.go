@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -52,7 +51,7 @@ func (b *broker) isFetching() bool { return !b.sent.IsZero() }
 func (b *broker) dialed(now time.Time, took time.Duration, err error) {
 	if err := kgox.ExplainRefusal(err); kgox.IsRefusal(err) {
 		b.refused = blocked.TimedError{Err: err, At: now}
-	} else if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded) {
+	} else if kgox.IsTimeout(err) {
 		err = fmt.Errorf("a new connection timed out; check that the broker is reachable, and not at a connection limit (max.connections): %w", err)
 		b.refused = blocked.TimedError{Err: err, At: now}
 	}
