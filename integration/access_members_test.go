@@ -85,9 +85,10 @@ func membersReportJoinErrors(t *testing.T, c *cluster.Cluster) {
 	if e := await(events, member.EventLost); !errors.Is(e.Err, kerr.GroupAuthorizationFailed) {
 		t.Errorf("without READ on the group: got %v, want GROUP_AUTHORIZATION_FAILED", e.Err)
 	}
-	if h := m.Health(); h.State != member.HealthJoining || !errors.Is(h.Err, kerr.GroupAuthorizationFailed) {
-		t.Errorf("without READ on the group: got health %v, want joining with GROUP_AUTHORIZATION_FAILED", h)
-	}
+	harness.Eventually(t, "Health reports the missing READ on the group", func() (bool, string) { // it can trail the event
+		h := m.Health()
+		return h.State == member.HealthJoining && errors.Is(h.Err, kerr.GroupAuthorizationFailed), h.String()
+	})
 	election, err := member.Elect("vote", member.ElectionConfig{Client: []kgo.Opt{kgo.SeedBrokers(c.ListenerSeeds("LOGIN")...), login("full", secret)}})
 	if err != nil {
 		t.Fatal(err)

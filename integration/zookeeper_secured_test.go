@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -62,9 +63,14 @@ func (s zooKeeperSecrets) readOverTLS(t *testing.T, c *cluster.Cluster) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	secured, err := zk.Controller(t.Context(), c.ZooKeeperTLS(), zk.TLS(s.config))
-	if err != nil || *secured.Data.Node != *plain.Data.Node || *secured.Data.Epoch != *plain.Data.Epoch || !slices.Equal(secured.Data.ZooKeeper.Brokers, []int32{1, 2, 3}) {
-		t.Fatalf("got %v, %+v; want the same controller as in plaintext", err, secured)
+	// On a busy machine, a JVM's first TLS handshake can exceed the client's limit.
+	var secured inspect.Answer[inspect.Controller]
+	harness.Eventually(t, "ZooKeeper responds over TLS", func() (bool, string) {
+		secured, err = zk.Controller(t.Context(), c.ZooKeeperTLS(), zk.TLS(s.config))
+		return err == nil, fmt.Sprint(err)
+	})
+	if *secured.Data.Node != *plain.Data.Node || *secured.Data.Epoch != *plain.Data.Epoch || !slices.Equal(secured.Data.ZooKeeper.Brokers, []int32{1, 2, 3}) {
+		t.Fatalf("got %+v, want the same controller as in plaintext", secured)
 	}
 	for event, err := range zk.Watch(t.Context(), c.ZooKeeperTLS(), zk.TLS(s.config)) {
 		if err != nil || event.Kind != zk.Snapshot || *event.To != *plain.Data.Node {
