@@ -97,6 +97,9 @@ func (l *commitLedger) written(c *Cluster, host string, request []byte) {
 				continue
 			}
 			l.commit(host, req.Group, name, partition.Partition, partition.Offset)
+			if partition.Metadata != nil {
+				c.owners.committed(partitionName(req.Group, name, partition.Partition), host, *partition.Metadata)
+			}
 			if l.onCommit != nil {
 				l.onCommit(host, name, partition.Partition, partition.Offset)
 			}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -76,12 +77,26 @@ type ownerLedger struct {
 	handlers []*checkedHandler
 	highest  map[string]HandlerLife     // by resource, the Start with the highest token
 	running  map[string]*checkedHandler // by host and resource, from Start until Close has returned
+	stored   map[string]storedToken     // by resource, the token of the last commit
+	erased   map[string]int64           // by resource, the highest token that an allowed commit has lowered
 	excused  int                        // number of allowed tokens that did not increase
+}
+
+// A storedToken is the token of a partition's owner in commit metadata.
+type storedToken struct {
+	number int64
+	by     string // the host that committed it
 }
 
 // newOwnerLedger fails the scenario if a handler is still open after all members are closed.
 func newOwnerLedger(t *T) *ownerLedger {
-	l := &ownerLedger{t: t, highest: map[string]HandlerLife{}, running: map[string]*checkedHandler{}}
+	l := &ownerLedger{
+		t:       t,
+		highest: map[string]HandlerLife{},
+		running: map[string]*checkedHandler{},
+		stored:  map[string]storedToken{},
+		erased:  map[string]int64{},
+	}
 	t.Cleanup(func() {
 		for range 60 { // a handler may outlast its member
 			if len(l.unclosed()) == 0 {
@@ -102,6 +117,25 @@ func (l *ownerLedger) add(k *checkedHandler) *checkedHandler {
 	l.handlers = append(l.handlers, k)
 	l.t.Logf("%s has opened %s", k.Host, k.Partition)
 	return k
+}
+
+// committed records the token in the metadata of a commit. While a partition has two owners, the earlier owner
+// can overwrite the later owner's token, because Kafka has no conditional commit.
+func (l *ownerLedger) committed(resource, host, metadata string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	previous := l.stored[resource]
+	token := memberbytes.ReadOwner(metadata)
+	l.stored[resource] = storedToken{number: token, by: host}
+	if token < previous.number && l.allows(resource, host, previous.by) {
+		l.erased[resource] = max(l.erased[resource], previous.number)
+		l.t.Logf("excused: %s overwrote the token %d of %s for %s", host, previous.number, previous.by, resource)
+	}
+}
+
+// allows reports whether a host's token may be lower than that of another host.
+func (l *ownerLedger) allows(resource, host, other string) bool {
+	return l.allowed != nil && host != other && l.allowed(resource, host, other)
 }
 
 // find returns the handlers that match, in the order in which they were opened.
@@ -135,6 +169,7 @@ type checkedHandler struct {
 
 	calling string          // the method that is running, or ""
 	owning  context.Context // of the last Start
+	stale   int64           // the token that Start last returned in member.StaleToken
 }
 
 // enter checks that a method may be called now, and calls check with the ledger's lock held.
@@ -165,6 +200,7 @@ func (k *checkedHandler) enter(method string, check func() (problem string)) (le
 // Start implements member.PartitionHandler.
 func (k *checkedHandler) Start(ctx context.Context, fence member.FencingToken) (offset int64, err error) {
 	l := k.ledger
+	var rejection error
 	defer k.enter("Start", func() string {
 		l.t.Logf("%s starts %s with the token %d", k.Host, k.Partition, fence.Number)
 		other, highest := l.running[k.Host+k.resource], l.highest[k.resource]
@@ -179,13 +215,21 @@ func (k *checkedHandler) Start(ctx context.Context, fence member.FencingToken) (
 		case k.host.killed(): // a real process would not get here
 		case k.Token > highest.Token:
 			l.highest[k.resource] = k.HandlerLife
-		case l.allowed != nil && k.Host != highest.Host && l.allowed(k.resource, k.Host, highest.Host):
+		case l.allows(k.resource, k.Host, highest.Host):
 			l.excused++
+		case highest.Token <= l.erased[k.resource] && k.Token > k.stale:
+			// Only the application's store still has the highest token. The retry must exceed it.
+			l.excused++
+			k.stale = highest.Token
+			rejection = member.StaleToken(highest.Token)
 		default:
 			return fmt.Sprintf("with the token %d, want one above the %d of %s", k.Token, highest.Token, highest.Host)
 		}
 		return ""
 	})()
+	if rejection != nil {
+		return 0, rejection
+	}
 	alive, _ := k.host.whileAlive(ctx) // canceled with the ownership, which outlasts this call
 	if !k.host.killed() {
 		k.host.c.handling.begin(alive, k.resource, k.Host)
