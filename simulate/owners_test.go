@@ -77,6 +77,37 @@ func TestATokenThatWasOvertaken(t *testing.T) {
 	})
 }
 
+// The commit of an earlier owner overwrites a token that is ahead of the clock, so the next owner repeats that token.
+func TestATokenThatWasOverwrittenIsReplacedAfterStaleToken(t *testing.T) {
+	simulate(t, Setup{Topics: map[string]int32{"t": 1}}, func(t *T, c *Cluster) {
+		c.CheckCommits()
+		c.owners.allowed = func(_, who, _ string) bool { return who == "earlier" }
+		earlier := c.Host("earlier").Client(kgo.MaxVersions(kversion.V4_0_0())) // requests have topic names
+		defer earlier.Close()
+		ahead := time.Now().Add(24 * time.Hour).UnixMicro()
+		commitEarlierToken := func() {
+			var offsets kadm.Offsets
+			offsets.Add(kadm.Offset{Topic: "t", LeaderEpoch: -1, Metadata: fmt.Sprint("earlier", memberbytes.OwnerNote, ahead)})
+			if err := kadm.NewClient(earlier).CommitAllOffsets(t.Context(), "g", offsets); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		commitEarlierToken()
+		a := c.Host("a").JoinPartitions(member.Config{}, Stateful{})
+		time.Sleep(time.Minute)
+		shut(t, a)
+		commitEarlierToken()
+		c.Host("b").JoinPartitions(member.Config{}, Stateful{})
+		time.Sleep(time.Minute)
+
+		wantStarted(t, c, "b", 1)
+		if token := c.owners.of("b")[0].Token; token != ahead+2 || c.owners.excused != 1 {
+			t.Errorf("got the token %d after %d stale ones, want %d after 1", token, c.owners.excused, ahead+2)
+		}
+	})
+}
+
 // A Handle ignores its context while its partition moves. Its Close waits for it, and commits nothing.
 func TestAnAbandonedHandleIsClosedWhenItReturns(t *testing.T) {
 	simulate(t, Setup{Topics: map[string]int32{"t": 2}}, func(t *T, c *Cluster) {
