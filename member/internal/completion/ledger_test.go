@@ -414,3 +414,35 @@ func TestLedgerCountsRecordsAheadAndClaims(t *testing.T) {
 	slow.Unclaim()
 	expectClaims(false, false)
 }
+
+func TestChainHoldsHandledRecordsButNotFinishedOnes(t *testing.T) {
+	var l Ledger[*modelWork]
+	addPairs(&l, 2)
+	c := l.Ready()
+	first := c.Hold(Range{From: 1, To: 2}, new(modelWork))
+	c.Handle(4)
+	if h := c.Hold(Range{From: 0, To: 1}, new(modelWork)); h != nil {
+		t.Errorf("got the hold %+v for a finished record, want none", h.Range)
+	}
+
+	c.Hold(Range{From: 3, To: 4}, new(modelWork))
+	first.Release()
+	if got := l.Unfinished(); got != 1 {
+		t.Errorf("got %d unfinished records, want only the one that was held after it was handled", got)
+	}
+}
+
+func TestLedgerListsEachUnfinishedChainOnceOldestFirst(t *testing.T) {
+	var l Ledger[*modelWork]
+	for offset, hash := range []uint64{7, 8, 7, 9, 8} {
+		l.Add(Batch{Records: []*kgo.Record{{Offset: int64(offset)}}}, Key{Hash: hash, Ordered: true})
+	}
+	l.Ready().Handle(1)
+	var got []uint64
+	for c := range l.Chains() {
+		got = append(got, c.key.Hash)
+	}
+	if want := []uint64{8, 7, 9}; !slices.Equal(got, want) {
+		t.Errorf("got the chains of the keys %v, want %v", got, want)
+	}
+}
