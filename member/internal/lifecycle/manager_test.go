@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -27,6 +28,9 @@ var (
 	owned, warm = kgox.TP("t", 0), kgox.TP("t", 1)
 )
 
+// storedOffset is the result of Start.
+const storedOffset = 7
+
 // A script is a partition handler. Its nil functions succeed.
 type script struct{ open, start, close step }
 
@@ -40,12 +44,17 @@ func (s step) run(ctx context.Context) error {
 }
 
 func (s script) Start(ctx context.Context, _ string, _ int64) (int64, error) {
-	return -1, s.start.run(ctx)
+	return storedOffset, s.start.run(ctx)
 }
 func (s script) Handle(context.Context, []*kgo.Record) error { return nil }
 func (s script) Close(ctx context.Context, _ error) error    { return s.close.run(ctx) }
 
 func fail(context.Context) error { return errBroken }
+
+func hang(ctx context.Context) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
 
 // A fixture is a manager that serves t[0]. It is its own Session and Partition.
 type fixture struct {
@@ -54,6 +63,24 @@ type fixture struct {
 	revoked, expired chan struct{}
 	binding          Binding
 	calls            []string
+	claim            Claim
+	replaceErr       error // of ReplaceGuess
+	startedFrom      int64
+
+	mu     sync.Mutex
+	events []events.Event
+}
+
+func (f *fixture) record(e events.Event) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.events = append(f.events, e)
+}
+
+func (f *fixture) eventsOf(kind events.Kind) []events.Event {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(f.events), func(e events.Event) bool { return e.Kind != kind })
 }
 
 func (f *fixture) Lease() (*lease.Lease, error)  { return f.lease, nil }
@@ -65,11 +92,15 @@ func (f *fixture) Expired() <-chan struct{}                  { return f.expired 
 func (f *fixture) SetStarting(*Instance)                     {}
 func (f *fixture) AwaitLease() *lease.Lease                  { return f.lease }
 func (f *fixture) Bind(b Binding)                            { f.binding = b }
-func (f *fixture) Claim(context.Context) (Claim, error)      { return Claim{}, nil }
+func (f *fixture) Claim(context.Context) (Claim, error)      { return f.claim, nil }
 func (f *fixture) Exceed(context.Context, int64)             {}
-func (f *fixture) ReplaceGuess(context.Context, int64) error { return nil }
-func (f *fixture) StartFrom(context.Context, int64)          { f.calls = append(f.calls, "start") }
+func (f *fixture) ReplaceGuess(context.Context, int64) error { return f.replaceErr }
 func (f *fixture) Unbind()                                   { f.calls = append(f.calls, "unbind") }
+
+func (f *fixture) StartFrom(_ context.Context, offset int64) {
+	f.calls = append(f.calls, "start")
+	f.startedFrom = offset
+}
 
 func (f *fixture) Work() {
 	select {
@@ -112,7 +143,7 @@ func withScripts(t *testing.T, first, others script, test func(*testing.T, *fixt
 		}
 		f.Manager = New(Config{
 			DrainTimeout: 4 * time.Second, Backoff: func(int) time.Duration { return time.Second },
-			Session: f, Budget: shutdown.NewBudget(time.Minute), Events: events.New(events.Config{Logger: slog.New(slog.DiscardHandler)}),
+			Session: f, Budget: shutdown.NewBudget(time.Minute), Events: events.New(events.Config{Logger: slog.New(slog.DiscardHandler), OnEvent: f.record}),
 		})
 		open := func(ctx context.Context, tp kgox.TopicPartition) (Handler, error) {
 			s := others
@@ -164,6 +195,50 @@ func TestWarmUpThatKeepsFailingMakesTheMemberUnready(t *testing.T) {
 		f.wantStarting(t, "after a success", false, nil)
 		if !failing[warm] || len(failing) != 1 || len(f.Failing()) > 0 {
 			t.Errorf("got the failing partitions %v and then %v, want t[1] and then none", failing, f.Failing())
+		}
+	})
+}
+
+func TestStartingReportsTheFailureOfAPartitionThatHasLeft(t *testing.T) {
+	withScripts(t, script{start: fail}, script{}, func(t *testing.T, f *fixture) {
+		f.wantStarting(t, "after one failure", true, errBroken)
+		if got := f.State(owned); got.Stage != Starting || !errors.Is(got.Failure.Err, errBroken) {
+			t.Errorf("got the state %+v, want Starting and the error of Start", got)
+		}
+		f.revoke()
+		synctest.Wait()
+		if unready, err := f.Starting(0); !unready || !errors.Is(err, errBroken) {
+			t.Errorf("without partitions: got unready %t with error %v, want true with the error of Start", unready, err)
+		}
+	})
+}
+
+func TestStartingWaitsForTheFirstPartitionOrWarmUp(t *testing.T) {
+	withScripts(t, script{open: hang}, script{}, func(t *testing.T, f *fixture) {
+		f.wantStarting(t, "while the first partition opens", true, nil)
+		if unready, _ := f.Starting(0); unready {
+			t.Error("got an unready member without partitions, want it ready")
+		}
+		f.Prepare(warm, func() {})
+		if unready, _ := f.Starting(0); !unready {
+			t.Error("got a ready member during its first warm-up, want it unready")
+		}
+	})
+}
+
+func TestRetainClosesTheHandlerOfADroppedWarmUp(t *testing.T) {
+	var closes atomic.Int32
+	count := func(context.Context) error {
+		closes.Add(1)
+		return nil
+	}
+	withScripts(t, script{}, script{close: count}, func(t *testing.T, f *fixture) {
+		f.Prepare(warm, func() {})
+		synctest.Wait()
+		f.Retain(func(kgox.TopicPartition) bool { return false })
+		synctest.Wait()
+		if got := closes.Load(); got != 1 {
+			t.Errorf("got %d calls of Close, want 1", got)
 		}
 	})
 }
