@@ -117,3 +117,23 @@ func TestCursorReportsPauseChanges(t *testing.T) {
 		}
 	}
 }
+
+func TestCursorRestartsUnlessTheLeaderEpochHasChanged(t *testing.T) {
+	for name, c := range map[string]struct {
+		resumeAt kgo.EpochOffset
+		want     kgo.EpochOffset
+		ok       bool
+	}{
+		"the same epoch":   {kgo.EpochOffset{Epoch: 3, Offset: 10}, kgo.EpochOffset{Epoch: 3, Offset: 10}, true},
+		"an unknown epoch": {kgo.EpochOffset{Epoch: -1, Offset: 10}, kgo.EpochOffset{Epoch: -1, Offset: 10}, true},
+		"after a seek":     {kgo.EpochOffset{Epoch: 2, Offset: 15}, kgo.EpochOffset{Epoch: -1, Offset: 10}, true},
+		"an earlier epoch": {resumeAt: kgo.EpochOffset{Epoch: 2, Offset: 10}},
+		"the first epoch":  {resumeAt: kgo.EpochOffset{Epoch: 0, Offset: 10}},
+	} {
+		f, _ := fetchingAt10()
+		f.resumeAt = c.resumeAt
+		if got, ok := f.restart(3); got != c.want || ok != c.ok {
+			t.Errorf("%s: got %+v and %t, want %+v and %t", name, got, ok, c.want, c.ok)
+		}
+	}
+}
