@@ -115,8 +115,10 @@
 // In that time, a classic member from before the conversion may overlap with another member, for at most a session
 // timeout plus one handler call. Commits may go backward ("rewinds"), and fencing tokens may fail to increase. The
 // output counts these violations as "excused", with one overlap per handler call. EVENTS=1 logs each overlap.
-// If such a commit has overwritten a partition's highest token, a later owner cannot know that token. Its Start
-// may then get a stale token once. It returns member.StaleToken, as the manual says, and the retry must get a higher one.
+//
+// If the earlier of two such owners has overwritten the later one's token, the next owner cannot know that token. Each
+// handler's Start may then get one stale token, which must still exceed the token in Kafka. Start returns
+// member.StaleToken, as the manual says, and the retry must get a higher token.
 //
 // With "delete" in FAULTS all members are stopped occasionally, the group is deleted, and its offsets are restored
 // without their metadata. The fencing tokens of leaders then restart; those of partition owners must not.

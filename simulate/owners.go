@@ -77,15 +77,8 @@ type ownerLedger struct {
 	handlers []*checkedHandler
 	highest  map[string]HandlerLife     // by resource, the Start with the highest token
 	running  map[string]*checkedHandler // by host and resource, from Start until Close has returned
-	stored   map[string]storedToken     // by resource, the token of the last commit
-	erased   map[string]int64           // by resource, the highest token that an allowed commit has lowered
+	stored   map[string]*storedToken    // by resource
 	excused  int                        // number of allowed tokens that did not increase
-}
-
-// A storedToken is the token of a partition's owner in commit metadata.
-type storedToken struct {
-	number int64
-	by     string // the host that committed it
 }
 
 // newOwnerLedger fails the scenario if a handler is still open after all members are closed.
@@ -94,8 +87,7 @@ func newOwnerLedger(t *T) *ownerLedger {
 		t:       t,
 		highest: map[string]HandlerLife{},
 		running: map[string]*checkedHandler{},
-		stored:  map[string]storedToken{},
-		erased:  map[string]int64{},
+		stored:  map[string]*storedToken{},
 	}
 	t.Cleanup(func() {
 		for range 60 { // a handler may outlast its member
@@ -119,18 +111,20 @@ func (l *ownerLedger) add(k *checkedHandler) *checkedHandler {
 	return k
 }
 
-// committed records the token in the metadata of a commit. While a partition has two owners, the earlier owner
-// can overwrite the later owner's token, because Kafka has no conditional commit.
+// committed records the token in the metadata of a commit.
 func (l *ownerLedger) committed(resource, host, metadata string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	previous := l.stored[resource]
-	token := memberbytes.ReadOwner(metadata)
-	l.stored[resource] = storedToken{number: token, by: host}
-	if token < previous.number && l.allows(resource, host, previous.by) {
-		l.erased[resource] = max(l.erased[resource], previous.number)
-		l.t.Logf("excused: %s overwrote the token %d of %s for %s", host, previous.number, previous.by, resource)
+	overlaps := func(other string) bool { return l.allows(resource, host, other) }
+	l.storedOf(resource).commit(host, memberbytes.ReadOwner(metadata), overlaps)
+}
+
+// storedOf returns the entry of a resource; l.mu is held.
+func (l *ownerLedger) storedOf(resource string) *storedToken {
+	if l.stored[resource] == nil {
+		l.stored[resource] = &storedToken{byHost: map[string]int64{}}
 	}
+	return l.stored[resource]
 }
 
 // allows reports whether a host's token may be lower than that of another host.
@@ -217,8 +211,9 @@ func (k *checkedHandler) Start(ctx context.Context, fence member.FencingToken) (
 			l.highest[k.resource] = k.HandlerLife
 		case l.allows(k.resource, k.Host, highest.Host):
 			l.excused++
-		case highest.Token <= l.erased[k.resource] && k.Token > k.stale:
-			// Only the application's store still has the highest token. The retry must exceed it.
+		case k.Token <= k.stale:
+			return fmt.Sprintf("with the token %d after StaleToken(%d), want a higher one", k.Token, k.stale)
+		case l.storedOf(k.resource).excuses(k.Token, highest.Token): // only the application's store has the highest
 			l.excused++
 			k.stale = highest.Token
 			rejection = member.StaleToken(highest.Token)

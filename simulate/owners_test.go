@@ -78,7 +78,7 @@ func TestATokenThatWasOvertaken(t *testing.T) {
 }
 
 // The commit of an earlier owner overwrites a token that is ahead of the clock, so the next owner repeats that token.
-func TestATokenThatWasOverwrittenIsReplacedAfterStaleToken(t *testing.T) {
+func TestFencingTokenThatWasOverwrittenIsReplacedAfterStaleToken(t *testing.T) {
 	simulate(t, Setup{Topics: map[string]int32{"t": 1}}, func(t *T, c *Cluster) {
 		c.CheckCommits()
 		c.owners.allowed = func(_, who, _ string) bool { return who == "earlier" }
@@ -102,7 +102,8 @@ func TestATokenThatWasOverwrittenIsReplacedAfterStaleToken(t *testing.T) {
 		time.Sleep(time.Minute)
 
 		wantStarted(t, c, "b", 1)
-		if token := c.owners.of("b")[0].Token; token != ahead+2 || c.owners.excused != 1 {
+		token := c.owners.of("b")[0].Token
+		if token != ahead+2 || c.owners.excused != 1 {
 			t.Errorf("got the token %d after %d stale ones, want %d after 1", token, c.owners.excused, ahead+2)
 		}
 	})

@@ -81,7 +81,8 @@ func TestCloseOfAnUnstartedHandlerIsCanceledOnlyIfThePartitionIsLost(t *testing.
 }
 
 func TestCloseCauseSaysWhetherThePartitionWasLost(t *testing.T) {
-	d := &Driver{partition: new(fixture)}
+	f := &fixture{revoked: make(chan struct{})}
+	d := &Driver{partition: f}
 	for _, c := range []struct {
 		live        bool
 		ended, want error
@@ -91,10 +92,16 @@ func TestCloseCauseSaysWhetherThePartitionWasLost(t *testing.T) {
 		{false, lease.ErrExpired, lease.ErrLost},
 		{false, lease.ErrLost, lease.ErrLost},
 		{false, ErrStalled, ErrRevoked},
+		{false, ErrStalled, ErrStalled},
 		{false, context.Canceled, ErrShutDown},
 	} {
 		if got := d.closeCause(c.live, c.ended); !errors.Is(got, c.want) {
 			t.Errorf("live %t, ended with %v: got %v, want %v", c.live, c.ended, got, c.want)
 		}
+	}
+
+	f.revoke()
+	if got := d.closeCause(true, nil); got != ErrRevoked {
+		t.Errorf("got %v for a revoked partition, want only ErrRevoked", got)
 	}
 }

@@ -3,7 +3,6 @@ package lifecycle
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -36,8 +35,9 @@ func TestStallIsReportedOnceAndEndsWithProgress(t *testing.T) {
 			if err := f.checkStallsAfter(stallTimeout-time.Second, false); err != nil {
 				t.Errorf("got %v before the timeout, want no stall", err)
 			}
-			if err := f.checkStallsAfter(time.Second, false); !errors.Is(err, ErrStalled) || !strings.Contains(fmt.Sprint(err), name) {
-				t.Errorf("got %v at the timeout, want a stall of %s", err, name)
+			stall := f.checkStallsAfter(time.Second, false)
+			if !errors.Is(stall, ErrStalled) || !strings.Contains(stall.Error(), name) {
+				t.Errorf("got %v at the timeout, want a stall of %s", stall, name)
 			}
 			if err := f.checkStallsAfter(time.Second, false); err != nil {
 				t.Errorf("got %v again, want one report", err)
@@ -73,8 +73,11 @@ func TestStalledOpenIsCanceledAndItsHandlerReplaced(t *testing.T) {
 	withScripts(t, s, script{}, func(t *testing.T, f *fixture) {
 		f.checkStallsAfter(stallTimeout, true)
 		time.Sleep(5 * time.Second)
-		if stage := f.State(owned).Stage; stage != Running || opens.Load() != 2 || closes.Load() != 1 {
-			t.Errorf("got stage %d after %d opens and %d closes, want Running after 2 and 1", stage, opens.Load(), closes.Load())
+		if got := f.State(owned).Stage; got != Running {
+			t.Errorf("got stage %d, want Running", got)
+		}
+		if opens.Load() != 2 || closes.Load() != 1 {
+			t.Errorf("got %d opens and %d closes, want 2 and 1", opens.Load(), closes.Load())
 		}
 	})
 }
