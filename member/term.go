@@ -124,8 +124,8 @@ func (f FencingToken) Compare(other FencingToken) int { return cmp.Compare(f.Num
 func (f FencingToken) String() string { return fmt.Sprintf("%s@%d by %s", f.Group, f.Number, f.Member) }
 
 // StaleToken returns the error with which [PartitionHandler.Start] reports that
-// the store rejected its fencing token, and holds a higher one, passed as
-// stored. Start may wrap the error. If the member still owns the partition, it
+// the store rejected its fencing token, and holds an equal or higher one, passed
+// as stored. Start may wrap the error. If the member still owns the partition, it
 // calls Start again after Config.Backoff, with a token above stored. A former
 // owner gets no such token, because the coordinator rejects its commit.
 //
