@@ -65,8 +65,10 @@ func (m *Member) Run(ctx context.Context, handle Handler) error {
 // Config.DrainTimeout.
 //
 // RunUntil returns nil if ctx was canceled or the member was closed, all
-// handlers have returned, and their records are committed. Otherwise it returns
-// [ErrUncommitted] or the same errors as [Member.Run].
+// handlers have returned, and the final commit has succeeded. Otherwise it
+// returns [ErrUncommitted] or the same errors as [Member.Run]. Records whose
+// acknowledgement or output is still pending after Config.DrainTimeout are not
+// in that commit: the member logs a warning, and they are redelivered.
 // It always closes the member, unless it fails because another Run is active.
 // If [HooksConfig.Lead] ignores its cancellation, RunUntil returns an error
 // that says so. Exit the process then, because the member stays in the group

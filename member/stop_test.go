@@ -256,6 +256,8 @@ func TestAMemberHasStoppedAfter25SecondsWhateverItProduced(t *testing.T) {
 				started <- m.Client()
 				kafka.Produce("t", "1")
 				m.WaitCommitted()
+				kafka.Produce("t", "2")
+				time.Sleep(100 * time.Millisecond) // its output is written, but it is not committed yet
 				for range 100 {
 					kafka.Produce("t", "x")
 				}
