@@ -148,7 +148,10 @@ func TestDataTravelsBothWaysAndIsResentOnCompletion(t *testing.T) {
 		})
 		hooks := member.HooksConfig{
 			Protocols: []member.Protocol{{Assignor: echo}},
-			JoinData:  func() []byte { return fmt.Appendf(nil, "\xff%d", joins.Add(1)) }, // differs each time
+			JoinData: func() []byte {
+				time.Sleep(time.Millisecond)                    // so that the follower syncs before the leader rejoins
+				return fmt.Appendf(nil, "\xff%d", joins.Add(1)) // differs each time
+			},
 		}
 		startAssigning(kafka, hooks)
 		before := plans.Load()
