@@ -78,7 +78,10 @@ type Fetcher struct {
 // New returns a fetcher without partitions.
 func New(cfg Config) *Fetcher {
 	cfg.Hook.attach(cfg.Client)
-	cfg.Channel.Periodically(func() { repeatDropped(cfg.Hook, cfg.Channel) })
+	cfg.Channel.Periodically(func() {
+		repeatDropped(cfg.Hook, cfg.Channel)
+		kgox.EnsureFetching(cfg.Client)
+	})
 	return &Fetcher{
 		cfg:         cfg,
 		resumptions: newResumptions(cfg.Client, cfg.Hook),
