@@ -120,6 +120,7 @@ oldBalancer kgo.GroupBalancer
 	insert         func(context.Context, []*kgo.Record) error
 	publishAsync   func(context.Context, []byte, func(error))
 	report         func(context.Context, member.FencingToken) error
+	reportEveryMinute func(context.Context, member.FencingToken) error
 
 	// Stand-ins for packages of other modules.
 	otel struct {
