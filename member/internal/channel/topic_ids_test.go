@@ -18,7 +18,7 @@ func TestCachedTopicIDCopiesNoMetadataUntilItIsRefreshed(t *testing.T) {
 			t.Fatal(err)
 		}
 		r.client.ForceMetadataRefresh()
-		time.Sleep(time.Millisecond)
+		time.Sleep(100 * time.Millisecond) // the deletion may have caused a refresh, and kgo waits 10 ms between two
 		if got, want := r.CachedTopicID("t"), r.cluster.TopicInfo("t").TopicID; got != want {
 			t.Errorf("got the ID %x after the topic was recreated, want %x", got, want)
 		}
