@@ -209,10 +209,10 @@ func (k *checkedHandler) Start(ctx context.Context, fence member.FencingToken) (
 		case k.host.killed(): // a real process would not get here
 		case k.Token > highest.Token:
 			l.highest[k.resource] = k.HandlerLife
-		case l.allows(k.resource, k.Host, highest.Host):
-			l.excused++
 		case k.Token <= k.stale:
 			return fmt.Sprintf("with the token %d after StaleToken(%d), want a higher one", k.Token, k.stale)
+		case l.allows(k.resource, k.Host, highest.Host):
+			l.excused++
 		case l.storedOf(k.resource).excuses(k.Token, highest.Token): // only the application's store has the highest
 			l.excused++
 			k.stale = highest.Token
