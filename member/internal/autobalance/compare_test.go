@@ -1,9 +1,11 @@
 package autobalance_test
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -132,6 +134,17 @@ func deploy(at, interval float64, members int) (changes []change) {
 
 func (r result) isWorseThan(other result) bool { return r.p99 > 1.2*other.p99+2 }
 
+// medianRun runs the scenario five times, and returns the result with the median p99 wait. With real members,
+// goroutine scheduling changes which partitions share a member after a deploy, with or without AutoBalance.
+func medianRun(run func(scenario, uint64) result, s scenario, seed uint64) result {
+	results := make([]result, 5)
+	for i := range results {
+		results[i] = run(s, seed)
+	}
+	slices.SortFunc(results, func(a, b result) int { return cmp.Compare(a.p99, b.p99) })
+	return results[len(results)/2]
+}
+
 // compareWorkloads runs each seed's workload with and without AutoBalance. Which partitions share a member is
 // a matter of luck, so a control that only balances counts misses the target too. AutoBalance may miss it on
 // one seed in 25 more than the control does.
@@ -140,15 +153,23 @@ func compareWorkloads(t *testing.T, seeds []uint64, run func(scenario, uint64) r
 	var better int
 	for _, seed := range seeds {
 		s, about := drawWorkload(seed)
+		without := s
+		without.off = true
 		on := run(s, seed)
-		s.off = true
-		off, verdict := run(s, seed), "met"
-		if *seedCount > 0 { // the usual seeds must all meet the target
-			s.control = true
-			if run(s, seed).isWorseThan(off) {
+		off := run(without, seed)
+		switch {
+		case *seedCount > 0:
+			control := without
+			control.control = true
+			if run(control, seed).isWorseThan(off) {
 				controlMissed = append(controlMissed, seed)
 			}
+		case on.isWorseThan(off): // the usual seeds must all meet the target, and have no control for bad luck
+			t.Logf("seed %d: p99 wait %.1f s against %.1f s in one run, so the medians decide", seed, on.p99, off.p99)
+			on = medianRun(run, s, seed)
+			off = medianRun(run, without, seed)
 		}
+		verdict := "met"
 		if on.isWorseThan(off) {
 			missed, verdict = append(missed, seed), "MISSED"
 		} else if off.isWorseThan(on) {
