@@ -104,7 +104,7 @@ const (
 	// emitted once.
 	EventUnattached EventKind = "unattached"
 	// EventClosed: the Hooks, the client or the Member was closed. It is a
-	// Member's last event.
+	// Member's last event. On the leader, it follows [EventLeadReturned].
 	EventClosed EventKind = "closed"
 )
 

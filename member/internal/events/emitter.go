@@ -33,6 +33,7 @@ type Emitter struct {
 	cfg        Config
 	delivering xsync.Mutex // held while OnEvent runs; taken before mu
 	closeOnce  sync.Once
+	closing    *Event // the Closed event, while it waits for a term to finish; guarded by delivering
 
 	mu       sync.Mutex
 	machine  machine
@@ -56,6 +57,11 @@ func (em *Emitter) Attach(s kgox.Settings, identity func() (member string, gener
 func (em *Emitter) Emit(e Event) {
 	em.delivering.Lock()
 	defer em.delivering.Unlock()
+	em.deliver(e)
+	em.deliverClosed()
+}
+
+func (em *Emitter) deliver(e Event) {
 	em.mu.Lock()
 	e.From, e.State = em.machine.apply(e.Kind, e.Leader)
 	s, identity := em.settings, em.identity
@@ -89,9 +95,25 @@ func (em *Emitter) Warn(message string, attrs ...slog.Attr) {
 	em.cfg.Logger.LogAttrs(context.Background(), slog.LevelWarn, message, attrs...)
 }
 
-// Close emits the Closed event, once.
+// Close emits the Closed event, once. During a term, the event follows LeadReturned. Close does not wait for
+// that, because Lead itself may be closing the client.
 func (em *Emitter) Close(cause error) {
-	em.closeOnce.Do(func() { em.Emit(Event{Kind: Closed, Err: cause}) })
+	em.closeOnce.Do(func() {
+		em.delivering.Lock()
+		defer em.delivering.Unlock()
+		em.closing = &Event{Kind: Closed, Err: cause}
+		em.deliverClosed()
+	})
+}
+
+// deliverClosed delivers the Closed event if it is due.
+func (em *Emitter) deliverClosed() {
+	if em.closing == nil || em.snapshot().term != "" {
+		return
+	}
+	closed := *em.closing
+	em.closing = nil
+	em.deliver(closed)
 }
 
 // HasCallback reports whether OnEvent is set.
