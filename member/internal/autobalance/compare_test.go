@@ -147,7 +147,8 @@ func medianRun(run func(scenario, uint64) result, s scenario, seed uint64) resul
 
 // compareWorkloads runs each seed's workload with and without AutoBalance. Which partitions share a member is
 // a matter of luck, so a control that only balances counts misses the target too. AutoBalance may miss it on
-// one seed in 25 more than the control does.
+// one seed in 25 more than the control does. The usual seeds have no control and must all meet the target. If
+// one misses it with a deploy or a restart, the medians of further runs decide.
 func compareWorkloads(t *testing.T, seeds []uint64, run func(scenario, uint64) result) {
 	var missed, controlMissed []uint64
 	var better int
@@ -164,7 +165,7 @@ func compareWorkloads(t *testing.T, seeds []uint64, run func(scenario, uint64) r
 			if run(control, seed).isWorseThan(off) {
 				controlMissed = append(controlMissed, seed)
 			}
-		case on.isWorseThan(off): // the usual seeds must all meet the target, and have no control for bad luck
+		case on.isWorseThan(off) && len(s.changes) > 0:
 			t.Logf("seed %d: p99 wait %.1f s against %.1f s in one run, so the medians decide", seed, on.p99, off.p99)
 			on = medianRun(run, s, seed)
 			off = medianRun(run, without, seed)
