@@ -104,7 +104,9 @@ const (
 	// emitted once.
 	EventUnattached EventKind = "unattached"
 	// EventClosed: the Hooks, the client or the Member was closed. It is a
-	// Member's last event. On the leader, it follows [EventLeadReturned].
+	// Member's last event. On the leader, it follows [EventLeadReturned], so it
+	// may arrive after kgo.Client.Close has returned. [Member.Close] and
+	// [Hooks.Close] wait for it.
 	EventClosed EventKind = "closed"
 )
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -87,14 +88,7 @@ func TestAMemberIsReadyOnlyDuringRun(t *testing.T) {
 
 // Closing the client closes the member, with or without an active Run, and later calls of Run fail.
 func TestAMemberWithoutAClientIsClosed(t *testing.T) {
-	withSlowLead := func(cfg *member.Config) {
-		cfg.Lead = func(ctx context.Context, _ member.Term) error {
-			<-ctx.Done()
-			time.Sleep(time.Second)
-			return nil
-		}
-	}
-	for name, configure := range map[string]func(*member.Config){"classic": nil, "slow Lead": withSlowLead, "KIP-848": onKIP848} {
+	for name, configure := range map[string]func(*member.Config){"classic": nil, "KIP-848": onKIP848} {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
 				cluster := fakeCluster848(t, 1)
@@ -106,11 +100,10 @@ func TestAMemberWithoutAClientIsClosed(t *testing.T) {
 						t.Errorf("Run returned %v, want kgo.ErrClientClosed and not ErrClosed", err)
 					}
 				}
-				if h := r.Health(); h.State != member.HealthClosed || h.Ready() || !errors.Is(h.Err, kgo.ErrClientClosed) {
-					t.Errorf("health is %+v, want closed, with kgo.ErrClientClosed", h)
+				synctest.Wait() // a leader is resigning until the goroutine of its term has finished
+				if h := r.Health(); h.State != member.HealthClosed || h.Ready() || !errors.Is(h.Err, kgo.ErrClientClosed) || r.State() != member.StateClosed {
+					t.Errorf("health is %+v and the state is %s, want both closed, with kgo.ErrClientClosed", h, r.State())
 				}
-				// A leader is resigning until Lead has returned.
-				eventually(t, "the state is closed", func() bool { return r.State() == member.StateClosed })
 				shut(t, r.Member)
 				if err := r.Run(t.Context(), ignore); !errors.Is(err, member.ErrClosed) || r.Health().Err != nil {
 					t.Errorf("after Close, Run returned %v and health is %+v; want ErrClosed and no error", err, r.Health())
@@ -129,6 +122,25 @@ func TestAMemberWithoutAClientIsClosed(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestClosedIsTheLastEventIfLeadOutlivesTheClient(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		r := startRun(t, fakeCluster(t, 1), func(cfg *member.Config) {
+			cfg.Lead = func(ctx context.Context, _ member.Term) error {
+				<-ctx.Done()
+				time.Sleep(time.Second)
+				return nil
+			}
+		}, ignore)
+		eventually(t, "the member leads", r.Leading)
+		r.Client().Close()
+		if err := r.wait(t); !errors.Is(err, kgo.ErrClientClosed) {
+			t.Errorf("Run returned %v, want kgo.ErrClientClosed", err)
+		}
+		shut(t, r.Member)
+		r.closedAfter(t, member.EventLeadReturned)
+	})
 }
 
 // A partition that was stopped, or paused for a slow handler, is fetched again when it is lost and

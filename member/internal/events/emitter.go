@@ -103,6 +103,11 @@ func (em *Emitter) Close(cause error) {
 		defer em.delivering.Unlock()
 		em.closing = &Event{Kind: Closed, Err: cause}
 		em.deliverClosed()
+
+		// Only the event waits: a leader must not become a follower when its Lead returns.
+		em.mu.Lock()
+		defer em.mu.Unlock()
+		em.machine.apply(Closed, false)
 	})
 }
 

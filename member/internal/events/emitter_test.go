@@ -18,13 +18,18 @@ func TestClosedFollowsTheEndOfATerm(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var kinds []Kind
 			var last Event
+			closing := false
 			em := New(Config{Logger: slog.New(slog.DiscardHandler), OnEvent: func(e Event) {
 				kinds = append(kinds, e.Kind)
 				last = e
+				if closing && e.State != StateResigning && e.State != StateClosed {
+					t.Errorf("got the state %s with %s after Close, want resigning or closed", e.State, e.Kind)
+				}
 			}})
 			for _, kind := range c.before {
 				em.Emit(Event{Kind: kind})
 			}
+			closing = true
 			em.Close(cause)
 			em.Close(errors.New("a later cause"))
 			for _, kind := range c.after {
