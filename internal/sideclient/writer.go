@@ -49,8 +49,9 @@ const (
 
 type producer struct {
 	*kgo.Client
-	flusher *flusher // only in mode flushed
-	writes  int      // in flight
+	refresher *refresher
+	flusher   *flusher // only in mode flushed
+	writes    int      // in flight
 }
 
 // NewWriter returns a writer whose clients have the user's configuration plus more. The caller must
@@ -145,6 +146,8 @@ func (w *Writer) produce(ctx context.Context, m mode, records []*kgo.Record) []e
 	for i, r := range records {
 		copies[i] = &kgo.Record{Topic: r.Topic, Partition: r.Partition, Key: r.Key, Value: r.Value, Headers: slices.Clone(r.Headers), Context: r.Context}
 	}
+	ended := p.refresher.watchWrite()
+	defer ended()
 	var errs []error
 	if m == flushed {
 		errs = p.flusher.produce(ctx, copies)
@@ -173,7 +176,7 @@ func (w *Writer) acquire(m mode) (*producer, error) {
 		if err != nil {
 			return nil, fmt.Errorf("cannot create a producer: %w", err)
 		}
-		w.current[m] = &producer{Client: client}
+		w.current[m] = &producer{Client: client, refresher: &refresher{client: client}}
 		if m == flushed {
 			w.current[m].flusher = newFlusher(client)
 		}

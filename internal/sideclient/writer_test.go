@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -140,4 +142,50 @@ func TestAStuckPartitionDoesNotBlockOtherWrites(t *testing.T) {
 		w.Close()
 		writing.Wait()
 	})
+}
+
+// kgo picks a broker at random for its metadata, and may pick the one that hangs, so the test repeats.
+func TestAWriteLeavesAHungBrokerThatKafkaHasReplaced(t *testing.T) {
+	const hung, fencedAfter, limit = 2, 9 * time.Second, 30 * time.Second
+	for run := range 40 {
+		kafkatest.InVirtualTime(t, func(t *testing.T) {
+			fake := kafkatest.NewCluster(t, kfake.SeedTopics(1, "dead"))
+			if err := fake.MoveTopicPartition("dead", 0, hung); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Duration(run) * time.Millisecond) // kgo seeds its choices with the time
+			var removed atomic.Bool
+			hungAddress := fake.ListenAddrs()[hung]
+			dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+				if address != hungAddress || !removed.Load() {
+					return fake.Dial(ctx, network, address)
+				}
+				conn, broker := net.Pipe() // kfake would refuse the connection
+				go kafkatest.Silence(broker)
+				return conn, nil
+			}
+			w := sideclient.NewWriter(fake.NewClient(t, kgo.Dialer(dial)))
+			defer w.Close()
+			records := slices.Repeat([]*kgo.Record{{Topic: "dead"}}, 1+run%2)
+			if _, err := w.Write(t.Context(), records...); err != nil {
+				t.Fatal(err)
+			}
+
+			time.Sleep(time.Duration(run/2%2) * 2 * time.Minute) // kgo closes idle connections
+			fake.Hang(hung)
+			time.AfterFunc(fencedAfter, func() {
+				removed.Store(true)
+				if err := fake.RemoveNode(hung); err != nil {
+					t.Error(err)
+				}
+			})
+			began := time.Now()
+			if _, err := w.Write(t.Context(), records...); err != nil {
+				t.Fatal(err)
+			}
+			if took := time.Since(began); took > limit {
+				t.Errorf("run %d: the write took %v, want at most %v", run, took, limit)
+			}
+		})
+	}
 }
