@@ -40,6 +40,9 @@ func (e *Exporter) logPoll(problems []inspect.Problem) {
 
 // logOutage logs that polling a part of the cluster failed or recovered.
 func (e *Exporter) logOutage(sight *watch.SightChange) {
+	if sight.Superseded {
+		return // the next event gives the new reason
+	}
 	about := []any{"part", sight.Part}
 	if sight.Node != nil {
 		about = append(about, "broker", *sight.Node)

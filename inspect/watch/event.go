@@ -344,4 +344,7 @@ type SightChange struct {
 	// Code and Message describe the failure, as in inspect.Problem.
 	Code    string `json:"code,omitempty"`
 	Message string `json:"message,omitempty"`
+	// Superseded means that the outage ended without a recovery: the broker responds again, but denies
+	// the request. Lost is false, and the next event reports the missing ACL as a new outage.
+	Superseded bool `json:"superseded,omitempty"`
 }

@@ -210,6 +210,32 @@ func TestOutageIsReportedOnce(t *testing.T) {
 	}
 }
 
+// Programs that count outages rely on each being ended before the next is reported.
+func TestAMissingACLIsReportedAfterATimeout(t *testing.T) {
+	d := NewDiffer(Config{})
+	failed := func(at time.Duration, code string) []Event {
+		return d.Failed(FailedLook{Began: after(at - 3*time.Second), At: after(at), Part: "controller", Code: code, Message: "because " + code})
+	}
+	expect := func(events []Event, want ...SightChange) {
+		t.Helper()
+		var got []SightChange
+		for _, e := range events {
+			got = append(got, *e.Sight)
+		}
+		if !slices.Equal(got, want) {
+			t.Fatalf("got %+v, want %+v", got, want)
+		}
+	}
+	expect(failed(3*time.Second, "TIMEOUT"), SightChange{Part: "controller", Lost: true, Code: "TIMEOUT", Message: "because TIMEOUT"})
+	expect(failed(6*time.Second, "UNREACHABLE"))
+	expect(failed(9*time.Second, "NOT_AUTHORIZED"),
+		SightChange{Part: "controller", Superseded: true, For: Millis(9 * time.Second)},
+		SightChange{Part: "controller", Lost: true, Code: "NOT_AUTHORIZED", Message: "because NOT_AUTHORIZED"})
+	expect(failed(12*time.Second, "TIMEOUT"))
+	expect(failed(15*time.Second, "NOT_AUTHORIZED"))
+	expect(d.Saw("controller", nil, "", after(20*time.Second)), SightChange{Part: "controller", For: Millis(11 * time.Second)})
+}
+
 // With OnlyCoordinators there is no broker event, so without a recovery event
 // two outages would be reported in a row.
 func TestBrokerLossEndsOutageWithOnlyCoordinators(t *testing.T) {

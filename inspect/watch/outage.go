@@ -17,9 +17,13 @@ type outage struct {
 	// failing holds the start of each ongoing failure, by FailedLook.Of.
 	failing  map[string]time.Time
 	reported bool
+	denied   bool // it was reported as a missing ACL
 }
 
 const anyNode = -1
+
+// codeNotAuthorized is inspect.CodeNotAuthorized. Importing it would make this package depend on kgo.
+const codeNotAuthorized = "NOT_AUTHORIZED"
 
 func keyOf(part string, node *int32) outageKey {
 	if node == nil {
@@ -31,6 +35,9 @@ func keyOf(part string, node *int32) outageKey {
 // Failed processes a failed poll. Once polls of the same [FailedLook.Part] have been failing for
 // [Config.Patience], it returns one [KindSight] event for the outage. The time is measured from the
 // start of the first failed poll, so a single poll that times out can trigger the event.
+//
+// If a poll is denied during an outage that was reported with another reason, Failed ends that outage
+// ([SightChange.Superseded]) and reports a new one, which names the missing ACL.
 func (d *Differ) Failed(poll FailedLook) []Event {
 	if poll.Began.IsZero() {
 		poll.Began = poll.At
@@ -46,13 +53,24 @@ func (d *Differ) Failed(poll FailedLook) []Event {
 		since = poll.Began
 		current.failing[poll.Of] = since
 	}
-	if current.reported || poll.At.Sub(since) < d.config.Patience {
+	denied := poll.Code == codeNotAuthorized
+	isNews := !current.reported || (denied && !current.denied)
+	if !isNews || poll.At.Sub(since) < d.config.Patience {
 		return nil
 	}
+	var events []Event
+	if current.reported {
+		ended := current.end(key, poll.At)
+		ended.Sight.Superseded = true
+		events = append(events, ended)
+		since = poll.At
+		current.since = poll.At
+	}
 	current.reported = true
-	return []Event{{Kind: KindSight, At: poll.At, After: since, Sight: &SightChange{
+	current.denied = denied
+	return append(events, Event{Kind: KindSight, At: poll.At, After: since, Sight: &SightChange{
 		Part: poll.Part, Node: poll.Node, Lost: true, Code: poll.Code, Message: poll.Message,
-	}}}
+	}})
 }
 
 // Saw records a successful poll, and returns a recovery event if that ends a reported outage.
@@ -110,11 +128,16 @@ func (d *Differ) Gone(nodes []int32, at time.Time) []Event {
 
 // recovered ends a reported outage and returns its recovery event.
 func (d *Differ) recovered(key outageKey, at time.Time) Event {
-	since := d.outages[key].since
+	current := d.outages[key]
 	delete(d.outages, key)
-	change := &SightChange{Part: key.part, For: Millis(max(0, at.Sub(since)))}
+	return current.end(key, at)
+}
+
+// end returns the event that ends the outage.
+func (o *outage) end(key outageKey, at time.Time) Event {
+	change := &SightChange{Part: key.part, For: Millis(max(0, at.Sub(o.since)))}
 	if key.node != anyNode {
 		change.Node = &key.node
 	}
-	return Event{Kind: KindSight, At: at, After: since, Sight: change}
+	return Event{Kind: KindSight, At: at, After: o.since, Sight: change}
 }

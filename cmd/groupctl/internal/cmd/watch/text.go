@@ -102,6 +102,9 @@ func watchLines(e watch.Event) []watchLine {
 	case watch.KindLag:
 		return one("%s", lagText(e.Lag))
 	case watch.KindSight:
+		if e.Sight.Superseded {
+			return nil // the next event gives the new reason
+		}
 		return one("%s", sightText(e.Sight))
 	}
 	return one("%+v", e)
