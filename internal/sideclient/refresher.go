@@ -53,7 +53,8 @@ func (r *refresher) watchWrite() (ended func()) {
 // refresh sends a Metadata request for its effect on kgo, unless another write has just done so.
 func (r *refresher) refresh() {
 	r.mu.Lock()
-	if time.Since(r.last) < refreshInterval || r.inFlight == maxRefreshes {
+	isRecent := time.Since(r.last) < refreshInterval/2 // a full interval would skip a tick after a late one
+	if isRecent || r.inFlight == maxRefreshes {
 		r.mu.Unlock()
 		return
 	}
