@@ -71,8 +71,8 @@ type Watched struct {
 //
 // Watch requires the same ACLs as [Inspector.Groups], [Inspector.Partitions] and
 // [Inspector.Controller]: DESCRIBE on each group, on each topic and on the cluster. A missing ACL
-// is reported by a watch.KindSight event. If no groups or topics are named, brokers silently omit
-// unauthorized ones.
+// is reported by a watch.KindSight event, also during an outage ([watch.SightChange.Superseded]). If no
+// groups or topics are named, brokers silently omit unauthorized ones.
 //
 // With READ on __consumer_offsets, Watch also follows that topic, called the log below. The log
 // shows every generation of a classic group and its leader, even for rebalances that are too fast

@@ -257,7 +257,7 @@ func (e *Exporter) applyEvent(event watch.Event) {
 		key := outageKeyOf(event.Sight)
 		if event.Sight.Lost {
 			e.outages[key] = inspect.Code(event.Sight.Code)
-		} else {
+		} else if !event.Sight.Superseded {
 			delete(e.outages, key)
 		}
 	}

@@ -337,9 +337,9 @@ type SightChange struct {
 	Part string `json:"part"`
 	// Node is the broker that was polled, or nil if any broker could serve the request.
 	Node *int32 `json:"node"`
-	// Lost is true on failure, and false on recovery.
+	// Lost is true on failure, and false on recovery or with Superseded.
 	Lost bool `json:"lost"`
-	// For is the duration of the outage, set on recovery.
+	// For is the duration of the outage, set on recovery. It includes a superseded outage.
 	For Millis `json:"forMs,omitempty"`
 	// Code and Message describe the failure, as in inspect.Problem.
 	Code    string `json:"code,omitempty"`

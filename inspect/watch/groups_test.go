@@ -229,11 +229,11 @@ func TestAMissingACLIsReportedAfterATimeout(t *testing.T) {
 	expect(failed(3*time.Second, "TIMEOUT"), SightChange{Part: "controller", Lost: true, Code: "TIMEOUT", Message: "because TIMEOUT"})
 	expect(failed(6*time.Second, "UNREACHABLE"))
 	expect(failed(9*time.Second, "NOT_AUTHORIZED"),
-		SightChange{Part: "controller", Superseded: true, For: Millis(9 * time.Second)},
+		SightChange{Part: "controller", Superseded: true},
 		SightChange{Part: "controller", Lost: true, Code: "NOT_AUTHORIZED", Message: "because NOT_AUTHORIZED"})
 	expect(failed(12*time.Second, "TIMEOUT"))
 	expect(failed(15*time.Second, "NOT_AUTHORIZED"))
-	expect(d.Saw("controller", nil, "", after(20*time.Second)), SightChange{Part: "controller", For: Millis(11 * time.Second)})
+	expect(d.Saw("controller", nil, "", after(20*time.Second)), SightChange{Part: "controller", For: Millis(20 * time.Second)})
 }
 
 // With OnlyCoordinators there is no broker event, so without a recovery event

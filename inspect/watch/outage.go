@@ -60,11 +60,9 @@ func (d *Differ) Failed(poll FailedLook) []Event {
 	}
 	var events []Event
 	if current.reported {
-		ended := current.end(key, poll.At)
-		ended.Sight.Superseded = true
-		events = append(events, ended)
-		since = poll.At
-		current.since = poll.At
+		events = append(events, Event{Kind: KindSight, At: poll.At, After: since, Sight: &SightChange{
+			Part: poll.Part, Node: poll.Node, Superseded: true,
+		}})
 	}
 	current.reported = true
 	current.denied = denied
@@ -128,16 +126,11 @@ func (d *Differ) Gone(nodes []int32, at time.Time) []Event {
 
 // recovered ends a reported outage and returns its recovery event.
 func (d *Differ) recovered(key outageKey, at time.Time) Event {
-	current := d.outages[key]
+	since := d.outages[key].since
 	delete(d.outages, key)
-	return current.end(key, at)
-}
-
-// end returns the event that ends the outage.
-func (o *outage) end(key outageKey, at time.Time) Event {
-	change := &SightChange{Part: key.part, For: Millis(max(0, at.Sub(o.since)))}
+	change := &SightChange{Part: key.part, For: Millis(max(0, at.Sub(since)))}
 	if key.node != anyNode {
 		change.Node = &key.node
 	}
-	return Event{Kind: KindSight, At: at, After: o.since, Sight: change}
+	return Event{Kind: KindSight, At: at, After: since, Sight: change}
 }

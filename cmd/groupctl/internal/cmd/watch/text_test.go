@@ -144,3 +144,10 @@ func TestLineTimestampsAreMonotonic(t *testing.T) {
 		t.Errorf("got %q, want %q", &out, want)
 	}
 }
+
+func TestASupersededOutageIsNotPrintedAsARecovery(t *testing.T) {
+	event := watch.Event{Kind: watch.KindSight, Sight: &watch.SightChange{Part: "controller", Superseded: true}}
+	if lines := watchLines(event); len(lines) > 0 {
+		t.Errorf("got %v, want no lines", lines)
+	}
+}
