@@ -142,7 +142,7 @@ func (w *randomRun) run(p *runProcess) {
 		case p.host.killed():
 		case !p.stopping.Load():
 			w.t.Errorf("Run of %s returned %v, want it to run until the process is stopped", p.host.Name, err)
-		case errors.Is(err, member.ErrUncommitted) && (p.host.Up.Holds() || !w.health.spared(p)): // a crash is a long cut
+		case errors.Is(err, member.ErrUncommitted) && (p.crashed.Load() || !w.health.spared(p)):
 		case err != nil && !errors.Is(err, member.ErrClosed): // closed before Run began
 			w.t.Errorf("Run of %s returned %v at its shutdown, want nil", p.host.Name, err)
 		}

@@ -105,7 +105,8 @@ func (w *randomRun) disturb(p *runProcess) {
 		w.restartStatic(p)
 	case n == 0:
 		w.count(p.host)
-		p.host.Cut(time.Hour) // it crashes
+		p.crashed.Store(true)
+		p.host.Cut(time.Hour)
 		w.leave(p)
 	case n == 1:
 		w.leave(p)

@@ -52,6 +52,7 @@ type runProcess struct {
 	owns      func(topic string, partition int32) bool
 	close     func(context.Context) error
 	stopping  atomic.Bool
+	crashed   atomic.Bool // it was cut off before it was stopped; the end of the faults can end the cut
 	ran       atomic.Bool // a partition handler was called
 	succeeded atomic.Bool // a handler call returned nil, with a live context
 
