@@ -191,3 +191,40 @@ func ExampleCheck() {
 	// 	},
 	// }
 }
+
+func TestCheckGeneratesRacksAndWeightsForGivenTopics(t *testing.T) {
+	for field, has := range map[string]func(assign.Topic) bool{
+		"Racks:":   func(t assign.Topic) bool { return len(t.Racks) >= 12 },
+		"Weights:": func(t assign.Topic) bool { return len(t.Weights) >= 12 },
+	} {
+		buggy := edited(func(g assign.Group, plan *assign.Plan) {
+			if has(g.Topics[0]) {
+				plan.Assignment = nil
+			}
+		})
+		got := report(buggy, assigntest.Topics(assign.Topic{Name: "orders", Partitions: 12}))
+		if !strings.Contains(got, field) || strings.Count(got, "Racks:")+strings.Count(got, "Weights:") != 1 {
+			t.Errorf("got %q, want a topic with only %s", got, field)
+		}
+	}
+}
+
+func TestCheckKeepsGivenRacksAndWeights(t *testing.T) {
+	given := assign.Topic{Name: "orders", Partitions: 2, Weights: []float64{0.3, 7}, Racks: [][]string{}}
+	for _, failing := range []bool{false, true} { // a failure also runs the shrinker
+		report(edited(func(g assign.Group, plan *assign.Plan) {
+			if got := g.Topics[0]; !slices.Equal(got.Weights, given.Weights) || len(got.Racks) > 0 {
+				t.Fatalf("got %+v, want the weights and racks of %+v", got, given)
+			}
+			if failing {
+				plan.Assignment = nil
+			}
+		}), assigntest.Topics(given), assigntest.Histories(20))
+	}
+}
+
+func TestCheckNamesUnmetForADrainingMember(t *testing.T) {
+	if got := report(allTo(lowestID), assigntest.EqualSubscriptions()); !strings.Contains(got, "Plan.Unmet") {
+		t.Errorf("got %q, want it to name Plan.Unmet", got)
+	}
+}

@@ -164,7 +164,8 @@ func checkDraining(g assign.Group, plan assign.Plan) *failure {
 				reported := slices.ContainsFunc(plan.Unmet, func(u assign.Unmet) bool { return u.Topic == tp.Topic && u.Partition == p })
 				taker := slices.IndexFunc(g.Members, func(other assign.Member) bool { return canTake(other, tp.Topic) })
 				if taker >= 0 && !reported {
-					return fail(g, ruleDraining, "%s[%d] stays on the draining member %s, although %s can take it; skip members with Draining set, or pass assigntest.IgnoreDraining()",
+					return fail(g, ruleDraining, "%s[%d] stays on the draining member %s, although %s can take it; "+
+						"skip members with Draining set, list the partition in Plan.Unmet if it has to stay, or pass assigntest.IgnoreDraining()",
 						tp.Topic, p, m.ID, g.Members[taker].ID)
 				}
 			}

@@ -30,6 +30,7 @@ func (h *history) start() bool {
 		}
 		if h.config.topics != nil {
 			replaceTopics(&g, h.config.topics)
+			h.addRacksAndWeights(g.Topics)
 		}
 		for i := range g.Members {
 			h.prepare(&g.Members[i], g.Topics)
@@ -87,6 +88,34 @@ func (h *history) change(g *assign.Group) {
 			}
 		}
 	}
+}
+
+// addRacksAndWeights fills in the fields that the user left nil, each in half of the groups.
+func (h *history) addRacksAndWeights(topics []assign.Topic) {
+	hasRacks := randomgroup.Chance(h.random, 2)
+	hasWeights := randomgroup.Chance(h.random, 2)
+	weight := randomgroup.Distribution(h.random)
+	for i := range topics {
+		t := &topics[i]
+		if hasRacks && t.Racks == nil {
+			for range h.listLength(t.Partitions) {
+				t.Racks = append(t.Racks, randomgroup.ReplicaRacks(h.random))
+			}
+		}
+		if hasWeights && t.Weights == nil {
+			for range h.listLength(t.Partitions) {
+				t.Weights = append(t.Weights, moderate(weight()))
+			}
+		}
+	}
+}
+
+// listLength returns the length of a list that is indexed by partition, and may be incomplete.
+func (h *history) listLength(partitions int32) int32 {
+	if randomgroup.Chance(h.random, 2) {
+		return partitions
+	}
+	return h.random.Int32N(partitions + 1)
 }
 
 // prepare applies the options to a new member.

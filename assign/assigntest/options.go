@@ -58,6 +58,9 @@ func Histories(n int) Option {
 // Topics replaces the random topics. The topics never have fewer partitions than
 // given, and grow together, so co-partitioned topics stay equal in size. A group
 // lacks a topic that no member subscribes to; see [EqualSubscriptions].
+//
+// If a topic's Racks or Weights are nil, some groups get random ones. To rule
+// that out, set the field, if only to an empty slice.
 func Topics(topics ...assign.Topic) Option {
 	return func(c *config) {
 		if len(topics) == 0 {

@@ -54,8 +54,10 @@ func simplifications(c *config, g assign.Group) []simplification {
 	for i := range g.Members {
 		steps = append(steps, func(g *assign.Group) { g.Members = without(g.Members, i) })
 	}
-	if c.topics == nil {
-		for i := range g.Topics {
+	for i, t := range g.Topics {
+		if at := slices.Index(names(c.topics), t.Name); at >= 0 {
+			steps = append(steps, givenTopicSimplifications(i, c.topics[at])...)
+		} else if c.topics == nil {
 			steps = append(steps, topicSimplifications(i)...)
 		}
 	}
@@ -63,6 +65,17 @@ func simplifications(c *config, g assign.Group) []simplification {
 		for _, simplify := range memberSimplifications(c, m) {
 			steps = append(steps, func(g *assign.Group) { simplify(&g.Members[i]) })
 		}
+	}
+	return steps
+}
+
+// givenTopicSimplifications remove the generated fields from one of the user's topics.
+func givenTopicSimplifications(i int, given assign.Topic) (steps []simplification) {
+	if given.Weights == nil {
+		steps = append(steps, func(g *assign.Group) { g.Topics[i].Weights = nil })
+	}
+	if given.Racks == nil {
+		steps = append(steps, func(g *assign.Group) { g.Topics[i].Racks = nil })
 	}
 	return steps
 }

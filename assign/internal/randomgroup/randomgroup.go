@@ -56,9 +56,9 @@ func New(r *rand.Rand) assign.Group {
 	return g
 }
 
-// weigh randomly adds weights, racks, capacities, caps and draining members to g.
-func weigh(r *rand.Rand, g *assign.Group) {
-	weights := []func() float64{
+// Distribution returns a generator of weights or capacities, which may be extreme.
+func Distribution(r *rand.Rand) func() float64 {
+	all := []func() float64{
 		func() float64 { return 0 },
 		func() float64 { return float64(r.IntN(10)) },
 		func() float64 { return float64(r.IntN(2)) },
@@ -68,26 +68,34 @@ func weigh(r *rand.Rand, g *assign.Group) {
 		func() float64 { return math.SmallestNonzeroFloat64 * float64(r.IntN(5)) },
 		func() float64 { return math.Ldexp(r.Float64(), r.IntN(2000)-1000) },
 	}
+	return all[r.IntN(len(all))]
+}
+
+// ReplicaRacks returns the racks of one partition.
+func ReplicaRacks(r *rand.Rand) []string { return []string{"r0", fmt.Sprintf("r%d", r.IntN(3))} }
+
+// weigh randomly adds weights, racks, capacities, caps and draining members to g.
+func weigh(r *rand.Rand, g *assign.Group) {
 	if Chance(r, 2) {
-		weight := weights[r.IntN(len(weights))]
+		weight := Distribution(r)
 		for i := range g.Topics {
 			t := &g.Topics[i]
 			for range r.IntN(int(t.Partitions) + 2) {
 				t.Weights = append(t.Weights, weight())
 			}
 			for range r.IntN(int(t.Partitions) + 2) {
-				t.Racks = append(t.Racks, []string{"r0", fmt.Sprintf("r%d", r.IntN(3))})
+				t.Racks = append(t.Racks, ReplicaRacks(r))
 			}
 		}
 	}
 	if Chance(r, 3) {
-		capacity := weights[r.IntN(len(weights))]
+		capacity := Distribution(r)
 		for i := range g.Members {
 			g.Members[i].Capacity = capacity()
 		}
 	}
 	if Chance(r, 4) {
-		most := weights[r.IntN(len(weights))]
+		most := Distribution(r)
 		kind := r.IntN(3)
 		for i := range g.Members {
 			if m := &g.Members[i]; Chance(r, 2) {
