@@ -36,6 +36,9 @@ type Plan struct {
 	// when a plan moves nothing, or when three in a row reach no lower number.
 	// AutoBalance and ReplanOnLoad continue their own rebalances at their own pace,
 	// and member.Balancer cannot trigger any.
+	//
+	// If OnPlan returns a plan without Postponed, the leader keeps Postponed and
+	// Split of the assignor's plan.
 	Postponed int `json:"postponed,omitempty"`
 
 	// Split reports that a postponed move leaves equal partition numbers of

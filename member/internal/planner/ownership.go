@@ -13,7 +13,7 @@ import (
 // than it was assigned. The previous target then stands. Computing a new one would call user code twice
 // for one change, and a different result would move partitions again.
 func (r *Rebalance) completes(previous *Rebalance) bool {
-	if previous == nil || r.in.Recompute || previous.provisional {
+	if previous == nil || r.in.Recompute || previous.provisional || previous.kept {
 		return false
 	}
 	nothingToContinue := previous.IsComplete() && !r.pause.active()

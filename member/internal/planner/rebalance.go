@@ -72,7 +72,7 @@ type Rebalance struct {
 	review      *assign.Review // of group; created on demand, and dropped after planning
 	causes      []events.Cause
 	target      assign.Plan       // the assignment that the group converges to
-	provisional bool              // target is a fallback, so the next rebalance computes a new one
+	provisional bool              // a Hold or a warm-up overrides the assignor, so the next rebalance calls it again
 	kept        bool              // decide returned the current ownership because of a veto or a failure
 	rejected    assign.Assignment // the proposal, if OnPlan vetoed it or failed
 	sent        assign.Plan       // target without the withheld partitions
@@ -80,6 +80,7 @@ type Rebalance struct {
 	sentAt      time.Time // just before SyncGroup
 	unconfirmed []string  // topics whose partition count no broker confirmed
 
+	unweighted  bool  // target was computed without weights, because they were unavailable
 	failure     error // see Failure
 	retryDelay  time.Duration
 	convergence convergence
@@ -163,10 +164,8 @@ func (r *Rebalance) BalanceOrError(partitions map[string]int32) (kgo.IntoSyncAss
 
 	revoked := !r.mayOwn() || r.resumesFrom(previous) // no member owns a partition that the target moves
 	if r.completes(previous) {
-		r.target = previous.target
-		r.group.Topics = previous.group.Topics // with the weights that it was made for
+		r.keepTarget(previous)
 		revoked = len(previous.warm.keeping) == 0
-		r.convergence = previous.convergence
 	} else {
 		r.restoreAfterPause(previous)
 		r.target = r.decideAroundWarmUps()
@@ -199,6 +198,16 @@ func (r *Rebalance) BalanceOrError(partitions map[string]int32) (kgo.IntoSyncAss
 	r.planned = true
 	r.report(stats, began)
 	return r.encode(), nil
+}
+
+// keepTarget takes over the previous target, and the work that remains once the group has reached it.
+func (r *Rebalance) keepTarget(previous *Rebalance) {
+	r.target = previous.target
+	r.group.Topics = previous.group.Topics // with the weights that it was made for
+	r.unweighted = previous.unweighted
+	r.failure = previous.failure
+	r.retryDelay = previous.retryDelay
+	r.convergence = previous.convergence
 }
 
 // mayOwn reports whether members may still be consuming the partitions that they joined with.

@@ -81,7 +81,8 @@ func (r *Rebalance) converge(previous *Rebalance) convergence {
 		return next
 	}
 	next.forLoad = series.forLoad
-	if series.fewest > 0 && postponed >= series.fewest {
+	sameGoal := r.unweighted == previous.unweighted // weights change how many moves are needed
+	if sameGoal && series.fewest > 0 && postponed >= series.fewest {
 		next.fewest = series.fewest
 		next.futile = series.futile + 1
 	}
@@ -100,10 +101,10 @@ func (r *Rebalance) hasNewInput() bool {
 func (r *Rebalance) unfinished() (FollowUp, bool) {
 	switch {
 	case !r.IsComplete() || r.pause.active() || len(r.held) > 0: // another rebalance comes first
+	case r.convergence.continues(): // this also retries a failure, at the pace of the moves
+		return FollowUp{r.planner.cfg.MoveInterval, ReasonPostponed}, true
 	case r.failure != nil:
 		return FollowUp{r.retryDelay, "retrying the assignment after a fallback"}, true
-	case r.convergence.continues():
-		return FollowUp{r.planner.cfg.MoveInterval, ReasonPostponed}, true
 	}
 	return FollowUp{}, false
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -186,6 +187,59 @@ func TestPostponedMovesThatEndWithASplitNumberAreReported(t *testing.T) {
 		l.wantFollowUp(false)
 		if err := l.adopted.Failure(); (err != nil) != split {
 			t.Errorf("got the failure %v with Split %t, want one only with Split", err, split)
+		}
+	}
+}
+
+func TestFallbackWithMovesIsCompletedAndThenRetried(t *testing.T) {
+	moveOne := func(_ context.Context, p Proposal) (assign.Plan, error) {
+		p.Proposed.Move("t", p.Proposed.Assignment["me"][0].Partitions[0], "you")
+		return p.Proposed, nil
+	}
+	l := newLeader(t, Config{OnPlan: moveOne})
+	l.protocol = cooperative(unavailable)
+	wantOwners(t, l.step(owners{"me": {0, 1, 2, 3}}), owners{"me": {1, 2, 3}, "you": {0}})
+	l.wantFollowUpsAfter(minRetryDelay)
+	if got := l.adopted.Failure(); !errors.Is(got, errUnavailable) {
+		t.Errorf("got the failure %v, want %v", got, errUnavailable)
+	}
+}
+
+func TestPostponedMovesAreCountedAgainWhenWeightsRecover(t *testing.T) {
+	failure := errUnavailable
+	weights := slices.Repeat([]float64{1}, 24)
+	weights[23] = 23
+	l := newLeader(t, Config{Weights: func(context.Context, []assign.Topic) (map[string][]float64, error) {
+		return map[string][]float64{"t": weights}, failure
+	}})
+	l.protocol = cooperative(assign.Balanced{MaxMoves: 1, Tolerance: assign.Exact})
+	owned := l.rebalance(24, l.member("me"))
+	owned = l.step(owners{"me": owned["me"][:14], "you": owned["me"][14:]})
+	failure = nil
+	for l.adopted.convergence.continues() {
+		owned = l.step(owned)
+	}
+	wantShare(t, owned, "you", 1)
+}
+
+func TestPostponedMovesAfterOnPlan(t *testing.T) {
+	for name, c := range map[string]struct {
+		returned assign.Plan
+		want     convergence
+	}{
+		"inherited": {assign.Plan{}, convergence{fewest: 7, split: true}},
+		"replaced":  {assign.Plan{Postponed: 2}, convergence{fewest: 2}},
+	} {
+		l := newLeader(t, Config{OnPlan: func(_ context.Context, p Proposal) (assign.Plan, error) {
+			c.returned.Assignment = p.Proposed.Assignment
+			return c.returned, nil
+		}})
+		l.protocol = cooperative(assign.New("splitting", func(assign.Group) (assign.Plan, error) {
+			return assign.Plan{Assignment: assign.Assignment{"you": inT(0)}, Postponed: 7, Split: true}, nil
+		}))
+		l.step(owners{"me": {0}})
+		if got := l.adopted.convergence; got != c.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
 		}
 	}
 }
