@@ -6,6 +6,7 @@ import (
 	context "context"
 	tls "crypto/tls"
 	assign "github.com/groupkit/groupkit/assign"
+	assigntest "github.com/groupkit/groupkit/assign/assigntest"
 	offline "github.com/groupkit/groupkit/assign/offline"
 	inspect "github.com/groupkit/groupkit/inspect"
 	act "github.com/groupkit/groupkit/inspect/act"
@@ -27,6 +28,7 @@ import (
 	io "io"
 	iter "iter"
 	slog "log/slog"
+	rand "math/rand/v2"
 	net "net"
 	http "net/http"
 	reflect "reflect"
@@ -3191,4 +3193,69 @@ func TestAPIOf_55ba338f(t *testing.T) {
 	tagged(t, *new(deadletters.Record), "Error", "json:\"error\"")
 	tagged(t, *new(deadletters.Record), "Replays", "json:\"replays\"")
 	tagged(t, *new(deadletters.Record), "Record", "json:\"-\"")
+}
+
+func TestAPIOf_be254bb6(t *testing.T) {
+	var _ *int = &new(assign.Plan).Postponed
+	var _ *bool = &new(assign.Plan).Split
+	var _ func(t testing.TB, assignor assign.Assignor, options ...assigntest.Option) = assigntest.Check
+	var _ func(edit func(r *rand.Rand, m *assign.Member)) assigntest.Option = assigntest.EachMember
+	var _ func() assigntest.Option = assigntest.EqualSubscriptions
+	var _ func(n int) assigntest.Option = assigntest.Histories
+	var _ func() assigntest.Option = assigntest.IgnoreDraining
+	var _ func(key string, values ...string) assigntest.Option = assigntest.Label
+	var _ *assigntest.Option
+	var _ func(seed uint64) assigntest.Option = assigntest.Seed
+	var _ func(topics ...assign.Topic) assigntest.Option = assigntest.Topics
+	var _ func(accept func(assign.Group) bool) assigntest.Option = assigntest.Where
+	var _ *bool = &new(watch.SightChange).Superseded
+	var _ *explain.Check
+	var _ *explain.CheckKind = &new(explain.Check).Kind
+	var _ *explain.CheckResult = &new(explain.Check).Result
+	var _ *string = &new(explain.Check).Text
+	var _ *explain.Sureness = &new(explain.Check).Sure
+	var _ *[]watch.TopicPartitions = &new(explain.Check).Partitions
+	var _ *explain.CheckKind
+	var _ *explain.CheckResult
+	var _ *string = &new(explain.MemberEvent).Level
+	var _ **explain.Check = &new(explain.Observation).Check
+	var _ func(r io.Reader, group string, since time.Time) (parsed explain.Heard, err error) = explain.ReadMemberEvents
+	var _ *string = &new(explain.Said).Level
+	var _ **string = &new(offsetslog.ClassicMember).AnnouncedLeader
+	var _ func(report func(records int64)) inspect.Option = inspect.LogProgress
+	var _ *member.Ack
+	var _ func(*member.Ack) context.Context = (*member.Ack).Context
+	var _ func(*member.Ack, error) = (*member.Ack).Done
+	var _ func(*member.Ack, time.Duration) = (*member.Ack).DueIn
+	var _ func(*member.Ack, int64) = (*member.Ack).RaiseLimit
+	var _ func(*member.Ack) <-chan struct{} = (*member.Ack).Urgent
+	var _ func(ctx context.Context) *member.Ack = member.Defer
+	var _ func(*member.Member, context.Context, ...*kgo.Record) error = (*member.Member).Produce
+	var _ func(cfg member.SinkConfig, write func(ctx context.Context, records []*kgo.Record) error) member.Handler = member.Sink
+	var _ *member.SinkConfig
+	var _ *int = &new(member.SinkConfig).MaxRecords
+	var _ *int64 = &new(member.SinkConfig).MaxBytes
+	var _ *time.Duration = &new(member.SinkConfig).MaxWait
+	var _ func(*membertest.Kafka) = (*membertest.Kafka).FailOnFallback
+	var _ func(*membertest.Member, context.Context, ...*kgo.Record) error = (*membertest.Member).Produce
+	var _ *transact.Config
+	var _ *int = &new(transact.Config).TransactionsPerSecond
+	var _ func(ctx context.Context, m *member.Member, cfg transact.Config, transform transact.Transform) error = transact.RunWith
+	same[explain.Cause](t, "explain.BrokerFault", explain.BrokerFault, "broker-fault")
+	same[explain.CheckKind](t, "explain.CheckCoordinator", explain.CheckCoordinator, "coordinator")
+	same[explain.CheckResult](t, "explain.CheckFailed", explain.CheckFailed, "failed")
+	same[explain.CheckResult](t, "explain.CheckInconclusive", explain.CheckInconclusive, "inconclusive")
+	same[explain.CheckKind](t, "explain.CheckLeaders", explain.CheckLeaders, "leaders")
+	same[explain.CheckKind](t, "explain.CheckOwners", explain.CheckOwners, "owners")
+	same[explain.CheckResult](t, "explain.CheckPassed", explain.CheckPassed, "passed")
+	same[explain.CheckKind](t, "explain.CheckProgress", explain.CheckProgress, "progress")
+	same[explain.CheckKind](t, "explain.CheckTopics", explain.CheckTopics, "topics")
+	same[explain.Cause](t, "explain.LoggedWarnings", explain.LoggedWarnings, "logged-warnings")
+	same[explain.Cause](t, "explain.MissingTopic", explain.MissingTopic, "missing-topic")
+	same[explain.Cause](t, "explain.UnownedPartitions", explain.UnownedPartitions, "unowned-partitions")
+	tagged(t, *new(assign.Plan), "Postponed", "json:\"postponed,omitempty\"")
+	tagged(t, *new(assign.Plan), "Split", "json:\"split,omitempty\"")
+	tagged(t, *new(watch.SightChange), "Superseded", "json:\"superseded,omitempty\"")
+	tagged(t, *new(explain.MemberEvent), "Level", "json:\"level,omitempty\"")
+	tagged(t, *new(explain.Said), "Level", "json:\"level,omitempty\"")
 }
