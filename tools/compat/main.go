@@ -66,7 +66,7 @@ func check(ctx context.Context, c config, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	skips, err := readSkips(filepath.Join(c.root, skipFile), old)
+	skips, err := readSkips(c.root, old)
 	if err != nil {
 		return err
 	}

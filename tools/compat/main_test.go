@@ -59,6 +59,7 @@ func refactored(t *testing.T, skips string) config {
 	git("rm", "-r", "internal", "assign/internal", "assign/limit_test.go")
 	write("assign/limit.go", "package assign\nfunc Limit() int { return 2 }")
 	write("assign/current_test.go", "package assign\nvar TestKept int")
+	write(changelogFile, changelog)
 	write(skipFile, skips)
 	return config{root: root, revision: "HEAD", tests: regexp.MustCompile(`^(Example|Test[^Z])`), timeout: time.Minute}
 }
@@ -71,13 +72,13 @@ func wantFailure(t *testing.T, c config, want string) {
 }
 
 func TestCompatNamesEachFailure(t *testing.T) {
-	c := refactored(t, `assign TestListed wrong-result: x
+	c := refactored(t, `assign TestListed wrong-result: "Limit returns 2."
 assign TestListedPart/a wording: x
 assign TestUnlistedPart/a wording: x
 assign TestProbeListed internals: x
-assign TestProbeMislabeled corrected-rule: x
+assign TestProbeMislabeled announced: "Limit returns 2."
 assign TestStale internals: x
-assign TestSometimes sometimes corrected-rule: x`)
+assign TestSometimes sometimes announced: "Limit returns 2."`)
 	wantFailure(t, c, `
 assign ExampleLimit failed: exit status 2
 assign TestChanged failed: exit status 1

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,13 +12,27 @@ import (
 
 const skipFile = "tools/compat/skips.txt"
 
-var skipEntry = regexp.MustCompile(`^(\S+)\s+(\S+)\s+(sometimes\s+)?(internals|wording|wrong-result|corrected-rule):\s+\S`)
+var (
+	skipEntry = regexp.MustCompile(`^(\S+)\s+(\S+)\s+(sometimes\s+)?(internals|wording|wrong-result|announced):\s+(.+)`)
+	quoted    = regexp.MustCompile(`^"(.*)"$`)
+)
+
+// A skipKind classifies the reason for a skip; see skips.txt.
+type skipKind string
+
+// All other kinds concern behavior.
+const (
+	internals skipKind = "internals" // the test may also fail to compile
+	wording   skipKind = "wording"
+)
 
 // A skip is a released test that is expected to fail.
 type skip struct {
+	pkg       string
 	name      string // of a test or subtest
 	sometimes bool   // it may also pass
-	internals bool   // it may also fail to compile
+	kind      skipKind
+	reason    string
 }
 
 // test returns the name of the top-level test.
@@ -27,8 +42,8 @@ func (s skip) test() string {
 }
 
 // readSkips returns the entries of the skip list by package.
-func readSkips(file string, old *release) (map[string][]skip, error) {
-	text, err := os.ReadFile(file)
+func readSkips(root string, old *release) (map[string][]skip, error) {
+	text, err := os.ReadFile(filepath.Join(root, skipFile))
 	if err != nil {
 		return nil, err
 	}
@@ -38,17 +53,45 @@ func readSkips(file string, old *release) (map[string][]skip, error) {
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
-		match := skipEntry.FindStringSubmatch(line)
-		if match == nil {
-			errs = append(errs, fmt.Errorf("%s:%d: invalid entry: use the format at the top of the file", skipFile, i+1))
+		s, err := parseSkip(line)
+		if err == nil {
+			err = s.validate(root, old)
+		}
+		if err != nil {
+			errs = append(errs, fmt.Errorf("%s:%d: %w", skipFile, i+1, err))
 			continue
 		}
-		pkg := match[1]
-		s := skip{name: match[2], sometimes: match[3] != "", internals: match[4] == "internals"}
-		if !slices.Contains(old.packages(), pkg) || !slices.Contains(old.tests(pkg), s.test()) {
-			errs = append(errs, fmt.Errorf("%s:%d: the release has no public test %s in %s: remove the entry", skipFile, i+1, s.test(), pkg))
-		}
-		skips[pkg] = append(skips[pkg], s)
+		skips[s.pkg] = append(skips[s.pkg], s)
 	}
 	return skips, errors.Join(errs...)
+}
+
+func parseSkip(line string) (skip, error) {
+	match := skipEntry.FindStringSubmatch(strings.TrimSpace(line))
+	if match == nil {
+		return skip{}, errors.New("invalid entry: use the format at the top of the file")
+	}
+	return skip{pkg: match[1], name: match[2], sometimes: match[3] != "", kind: skipKind(match[4]), reason: match[5]}, nil
+}
+
+// validate checks that the test exists, and that the changelog announces a change in behavior.
+func (s skip) validate(root string, old *release) error {
+	if !slices.Contains(old.packages(), s.pkg) || !slices.Contains(old.tests(s.pkg), s.test()) {
+		return fmt.Errorf("the release has no public test %s in %s: remove the entry", s.test(), s.pkg)
+	}
+	if s.kind == internals || s.kind == wording {
+		return nil
+	}
+	quote := quoted.FindStringSubmatch(s.reason)
+	if quote == nil {
+		return fmt.Errorf("invalid reason for the kind %s: give the sentence of %s that announces the change, in double quotes", s.kind, changelogFile)
+	}
+	unreleased, err := readChanges(root, old.revision)
+	if err != nil {
+		return err
+	}
+	if !unreleased.contain(quote[1]) {
+		return fmt.Errorf("%s has no sentence %s above the heading of %s: announce the change, and quote the whole sentence", changelogFile, s.reason, old.revision)
+	}
+	return nil
 }

@@ -67,7 +67,7 @@ func (s *suite) check(ctx context.Context, test string) (output string, err erro
 		if err == nil {
 			return "", fmt.Errorf("%s %s has a stale skip entry: it does not fail", s.pkg, entry.name)
 		}
-		if !entry.internals && strings.Contains(output, disabledPrefix) {
+		if entry.kind != internals && strings.Contains(output, disabledPrefix) {
 			return output, fmt.Errorf("%s %s no longer compiles, which only a skip entry of the kind internals excuses", s.pkg, entry.name)
 		}
 	}

@@ -1,0 +1,78 @@
+package main
+
+import (
+	"errors"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+const changelog = `# Changelog
+
+## Unreleased
+
+### Changed
+- Limit returns 2. A failed batch is
+  split in halves.
+- **Sinks back off.** The [default
+  wait](docs/sinks.md) is "1.5 s".
+
+## HEAD - 2026-01-01
+
+- Limit returns 1.
+`
+
+func TestSkipsOfBehaviorQuoteTheChangelog(t *testing.T) {
+	const notFound = "skips.txt:1: CHANGELOG.md has no sentence"
+	for _, c := range []struct{ name, entry, wantErr string }{
+		{"first sentence", `announced: "Limit returns 2."`, ""},
+		{"wrapped sentence", `wrong-result: "A failed batch is split in halves."`, ""},
+		{"two sentences", `announced: "Limit returns 2. A failed batch is split in halves."`, ""},
+		{"link text", `announced: "The default wait is "1.5 s"."`, ""},
+		{"whole link", `announced: "The [default wait](docs/sinks.md) is "1.5 s"."`, ""},
+		{"internals", `internals: a helper was renamed`, ""},
+		{"wording", `wording: a column was renamed`, ""},
+
+		{"invented", `announced: "Limit returns 3."`, notFound},
+		{"invented for a wrong result", `wrong-result: "Limit returns 3."`, notFound},
+		{"invented for a test that is not run", `sometimes announced: "Limit returns 3."`, notFound},
+		{"already released", `announced: "Limit returns 1."`, notFound},
+		{"start of a sentence", `announced: "A failed batch"`, notFound},
+		{"end of a sentence", `announced: "split in halves."`, notFound},
+		{"empty", `announced: ""`, notFound},
+		{"no quote", `wrong-result: it was wrong`, "in double quotes"},
+		{"unknown kind", `corrected-rule: "Limit returns 2."`, "invalid entry"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			err := readEntry(t, "HEAD", c.entry)
+			if err == nil && c.wantErr == "" {
+				return
+			}
+			if err == nil || c.wantErr == "" || !strings.Contains(err.Error(), c.wantErr) {
+				t.Errorf("got error %v, want %q", err, c.wantErr)
+			}
+		})
+	}
+}
+
+func TestSkipsOfBehaviorNeedTheHeadingOfTheRelease(t *testing.T) {
+	err := readEntry(t, "v1.0.0", `announced: "Limit returns 2."`)
+	if want := `no heading "## v1.0.0"`; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got error %v, want %q", err, want)
+	}
+}
+
+// readEntry reads a skip list with one entry, which is given from its kind on.
+func readEntry(t *testing.T, revision, entry string) error {
+	root := t.TempDir()
+	err := errors.Join(
+		writeFile(filepath.Join(root, changelogFile), []byte(changelog), 0o644),
+		writeFile(filepath.Join(root, skipFile), []byte("assign TestChanged "+entry), 0o644),
+	)
+	if err != nil {
+		t.Fatal(err)
+	}
+	old := &release{revision: revision, sources: map[string]string{"assign/limit_test.go": releasedTests}}
+	_, err = readSkips(root, old)
+	return err
+}
