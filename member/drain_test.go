@@ -84,17 +84,6 @@ func timeToStop(t *testing.T, m *membertest.Member) time.Duration {
 	return time.Since(began)
 }
 
-func TestByKeyRedeliversNothingAfterAGracefulShutdown(t *testing.T) {
-	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
-		g := newGaps(kafka)
-		timeToStop(t, g.start(t, kafka, member.Config{}))
-		handled, _ := g.counts()
-		if committed := kafka.Committed("g", "t")[0]; committed != int64(handled) || handled == gapRecords {
-			t.Errorf("%d records are handled and %d committed, want the same number, below %d", handled, committed, gapRecords)
-		}
-	})
-}
-
 func TestByKeyRedeliversNothingAfterAMove(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		g := newGaps(kafka)

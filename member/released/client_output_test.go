@@ -1,0 +1,89 @@
+package released
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member"
+)
+
+func TestClientOutputKeepsUp(t *testing.T) {
+	run(t, 2, func(w *world) {
+		w.startWith(member.Config{}, func(m *member.Member) member.Handler {
+			return member.Each(func(ctx context.Context, r *kgo.Record) error {
+				m.Client().Produce(ctx, output(r), nil)
+				return nil
+			})
+		})
+		w.traffic(400, 10*time.Second)
+		time.Sleep(2 * time.Second)
+		w.want(outcome{committed: 4000, forwarded: 4000})
+	})
+}
+
+func TestClientOutputThatFailsAfterTheCallFailsItsInput(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(100)
+		w.startWith(member.Config{OnFailure: always(member.DeadLetter)}, func(m *member.Member) member.Handler {
+			return member.Each(func(ctx context.Context, r *kgo.Record) error {
+				time.Sleep(20 * time.Millisecond)
+				m.Client().Produce(ctx, output(r, 50), nil)
+				return nil
+			})
+		})
+		time.Sleep(15 * time.Second)
+		w.want(outcome{committed: 100, forwarded: 99, maxRepeats: 10, dead: []int{50}})
+	})
+}
+
+func TestClientOutputThatFailsDuringTheCallIsLeftToTheHandler(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(100)
+		w.startWith(member.Config{}, func(m *member.Member) member.Handler {
+			return member.Each(func(ctx context.Context, r *kgo.Record) error {
+				if err := m.Client().ProduceSync(ctx, output(r, 50)).FirstErr(); err != nil {
+					return w.save(ctx, time.Millisecond, r)
+				}
+				return nil
+			})
+		})
+		time.Sleep(5 * time.Second)
+		w.want(outcome{committed: 100, forwarded: 99, saved: 1})
+	})
+}
+
+func TestClientOutputWithAnotherContextHoldsBackTheCommitAndUsesNoAttempt(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(10)
+		w.wantError(w.kafka.Fake().DeleteTopic("out"), nil)
+		w.startWith(member.Config{Attempts: 1, OnFailure: always(member.DeadLetter)}, func(m *member.Member) member.Handler {
+			return member.Each(func(_ context.Context, r *kgo.Record) error {
+				m.Client().Produce(context.Background(), output(r), nil)
+				return nil
+			})
+		})
+		time.Sleep(time.Minute)
+		w.want(outcome{})
+
+		w.kafka.CreateTopic("out", 1)
+		time.Sleep(30 * time.Second)
+		w.want(outcome{committed: 10, forwarded: 10, maxRepeats: 10})
+	})
+}
+
+func TestClientOutputThatIsUntrackedAffectsNoInput(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(10)
+		w.startWith(member.Config{}, func(m *member.Member) member.Handler {
+			return member.Each(func(ctx context.Context, r *kgo.Record) error {
+				m.Client().Produce(member.Untracked(ctx), &kgo.Record{Topic: "missing"}, nil)
+				return w.save(ctx, time.Millisecond, r)
+			})
+		})
+		w.wantAllSavedAfter(2 * time.Second)
+		w.wantAllSavedAfter(time.Minute) // the writes have failed by now
+	})
+}

@@ -1,0 +1,9 @@
+// Package released holds small programs, one for each released rule of package member that users rely on.
+// Each uses only the public API, runs in virtual time, and asserts what its user would see: which records
+// are committed, repeated and dead-lettered, at what cost, and whether the member keeps up.
+//
+// If a change makes a program fail, it breaks users' programs too. Never edit or remove a program to let a
+// change pass, unless the issue for that change says so. That includes the helpers in world_test.go.
+//
+// Costs are upper bounds, so that an improvement needs no edit.
+package released

@@ -1,0 +1,67 @@
+package released
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member"
+	"github.com/groupkit/groupkit/member/membertest"
+)
+
+func forward(m *member.Member) member.Handler {
+	return member.Each(func(ctx context.Context, r *kgo.Record) error { return m.Produce(ctx, output(r)) })
+}
+
+func TestProduceDoesNotDelayTheNextCall(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.startWith(member.Config{MaxBatch: 1}, forward)
+		w.traffic(400, 5*time.Second)
+		time.Sleep(2 * time.Second)
+		w.want(outcome{committed: 2000, forwarded: 2000})
+	})
+}
+
+func TestProduceHoldsBackTheCommitUntilTheOutputIsWritten(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(10)
+		w.wantError(w.kafka.Fake().DeleteTopic("out"), nil)
+		w.startWith(member.Config{OnFailure: member.DeadLetterPermanent}, forward)
+		time.Sleep(time.Minute)
+		w.want(outcome{})
+
+		w.kafka.CreateTopic("out", 1)
+		time.Sleep(30 * time.Second)
+		w.want(outcome{committed: 10, forwarded: 10, maxRepeats: 10})
+	})
+}
+
+func TestProduceOfOversizedOutputDeadLettersNoNeighbor(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(20)
+		w.startWith(member.Config{OnFailure: always(member.DeadLetter)}, func(m *member.Member) member.Handler {
+			return member.Each(func(ctx context.Context, r *kgo.Record) error { return m.Produce(ctx, output(r, 10)) })
+		})
+		time.Sleep(30 * time.Second)
+		w.want(outcome{committed: 20, forwarded: 19, maxRepeats: 50, dead: []int{10}})
+	})
+}
+
+func TestProduceInOnFailureMustSucceedBeforeASkip(t *testing.T) {
+	run(t, 1, func(w *world) {
+		var m atomic.Pointer[membertest.Member]
+		cfg := member.Config{OnFailure: func(ctx context.Context, f member.Failure) member.Decision {
+			if m.Load().Produce(ctx, output(f.Records[0], 7)) != nil {
+				return member.Retry
+			}
+			return member.Skip
+		}}
+		m.Store(w.start(cfg, w.saveEach(time.Millisecond, 3, 7)))
+		w.traffic(1, 8*time.Second)
+		time.Sleep(10 * time.Second)
+		w.want(outcome{committed: 7, saved: 6, forwarded: 1})
+	})
+}
