@@ -3,56 +3,41 @@
 // records at least once:
 //
 //	m, err := member.New(member.Config{
-//		Group:       "billing",
-//		Topics:      []string{"orders"},
-//		AutoBalance: true,
-//		HandOver:    true,
-//		Client:      []kgo.Opt{kgo.SeedBrokers("localhost:9092")},
+//		Group:  "billing",
+//		Topics: []string{"orders"},
+//		Client: []kgo.Opt{kgo.SeedBrokers("localhost:9092")},
 //	})
 //	if err != nil {
 //		return err
 //	}
 //	return m.RunUntil(ctx, member.Each(process))
 //
-// # Features
+// # Where to start
 //
-// Each of these features has an example below.
+// Most programs need only a few of these ten names:
 //
-//   - Balancing by load: [Config.AutoBalance] assigns partitions by measured
-//     load, so that hot partitions or a slow machine do not leave one member
-//     behind. [Member.Scale] tells an autoscaler how many members the group needs.
-//   - Warm handover: with [Config.WarmUp], a member loads a partition's state
-//     before the partition moves to it.
-//   - Graceful deploys: with [Config.HandOver], a member that shuts down keeps
-//     consuming each partition until that partition moves.
-//   - Fenced leadership: [HooksConfig.Lead] runs on one member at a time, under
-//     a lease and with a [FencingToken].
-//   - Custom assignors: [HooksConfig.Protocols] takes plain functions, with a
-//     fallback if they fail.
-//   - Retries and dead-letter topics: see [Config.RetryDelays] and
-//     [DeadLetterPermanent].
-//   - Ordering by key: [ByKey] handles the keys of a partition concurrently.
-//   - Batching: [Config.MaxBatch] and [Config.BatchWait] size the batches for a
-//     bulk write, and [Sink] batches across partitions.
-//   - Work that ends later: [Defer] and [Member.Produce] hold back the commit,
-//     but not the next call.
+//   - [New] creates a complete consumer, which polls, calls your handler and commits.
+//   - [Config] configures it. Only Group and Topics are required.
+//   - [Member.RunUntil] consumes until its context is canceled, and then shuts down gracefully.
+//   - [Each] turns a function of one record into a handler.
+//   - [DeadLetterPermanent] dead-letters bad records, and retries all others.
+//   - [Member.Health] reports whether the member is ready, and if not, why.
+//   - [Protocol] selects a built-in or custom assignor.
+//   - [HooksConfig.Lead] runs your code on the group leader. Config embeds HooksConfig.
+//   - [NewHooks] adds assignors and Lead to your own kgo client. You keep the poll loop.
+//   - [Elect] elects a leader among processes, which need not consume.
 //
-// For exactly-once from Kafka to Kafka, see package
-// [github.com/groupkit/groupkit/member/transact].
+// Select the style of handler by its work:
 //
-// # Entry points
-//
-// There are four entry points, and each can be used alone:
-//
-//   - [Member] is a complete consumer: it polls, calls your handler and
-//     commits. It supports the classic protocol and server-side assignment
-//     (KIP-848, see [ConsumerProtocol]).
-//   - [Hooks] add the assignors of package assign, the leader hook and events
-//     to your own kgo client. You keep the poll loop.
-//   - [Balancer] adds only an assignor to your own kgo client.
-//   - [Elect] elects a leader among processes that do not consume. It uses a
-//     group without topics, and gives the guarantees described under
-//     "Leadership and leases" below.
+//	Work                                   Use
+//	one record at a time                   Each
+//	slow I/O, in order per key             Each, with Config.Order set to ByKey
+//	a batch from one partition             a plain Handler
+//	bulk writes across partitions          Sink
+//	output to Kafka                        Member.Produce, in the handler
+//	output to Kafka, exactly once          package member/transact
+//	work that ends after the call returns  Defer, in the handler
+//	state that belongs to a partition      Member.RunPartitions
 //
 // # Consuming records
 //

@@ -30,13 +30,14 @@ type Traits struct {
 }
 
 // Apply copies the traits into m, the representation that assignors use.
+// It is a low-level method for tools that build an [assign.Group] themselves.
 func (t Traits) Apply(m *assign.Member) { groupmeta.ApplyTraits(memberbytes.Traits(t), m) }
 
 func (t Traits) encode() ([]byte, error) { return groupmeta.EncodeTraits(memberbytes.Traits(t)) }
 
 // ParseTraits decodes the traits in the user data of a member's subscription,
 // as a leader does. It returns zero Traits for malformed data and for data from
-// other clients.
+// other clients. It is a low-level function for tools that read DescribeGroups.
 func ParseTraits(data []byte) Traits {
 	t, _ := memberbytes.ParseTraits(data)
 	return Traits(t)
