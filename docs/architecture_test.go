@@ -27,14 +27,14 @@ func packageDirs(t *testing.T) map[string][]string {
 }
 
 func TestArchitectureNamesEveryComponent(t *testing.T) {
-	page, err := os.ReadFile("architecture.md")
+	page, err := os.ReadFile("../DESIGN.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	listed := regexp.MustCompile(`^(member|member/internal|assign|assign/internal|inspect|inspect/internal|internal|plugin)/\w+$`)
 	for dir := range packageDirs(t) {
 		if listed.MatchString(dir) && !bytes.Contains(page, []byte("`"+filepath.Base(dir)+"`")) && !bytes.Contains(page, []byte("`"+dir+"/`")) {
-			t.Errorf("architecture.md does not name %s, want a row for it", dir)
+			t.Errorf("DESIGN.md does not name %s, want a row for it", dir)
 		}
 	}
 }
@@ -78,7 +78,7 @@ func TestDiagramShowsRealImports(t *testing.T) {
 		}
 	}
 	drawn, shown := make(map[string][]string), make(map[string]bool)
-	for line := range strings.Lines(pages(t)["docs/architecture.md"]) {
+	for line := range strings.Lines(pages(t)["DESIGN.md"]) {
 		steps := strings.Split(strings.ReplaceAll(line, ",", " "), "─►")
 		for i, step := range steps[1:] {
 			for _, from := range strings.Fields(steps[i]) {
@@ -92,7 +92,7 @@ func TestDiagramShowsRealImports(t *testing.T) {
 		}
 	}
 	if len(drawn) == 0 {
-		t.Error("got no arrow in architecture.md, want a diagram")
+		t.Error("got no arrow in DESIGN.md, want a diagram")
 	}
 	if t.Failed() { // wrong arrows may form a cycle
 		return

@@ -23,7 +23,7 @@ var sampleAssignors = []struct {
 }{
 	{"README.md", "byNumber :=", ""},
 	{"docs/library/custom-assignors.md", "priority :=", `Label("priority", "1", "2", "")`},
-	{realKafkaPage, "bySize :=", `Label("size", "small", "large")`},
+	{"integration/cluster/failover_test.go", "bySize :=", `Label("size", "small", "large")`},
 	{"assign/example_recipes_test.go", "chosen :=", simpleSample + `, Topics(assign.Topic{Name: "orders", Partitions: 6})`},
 	{"assign/example_recipes_test.go", "active :=", ""},
 	{"assign/example_recipes_test.go", `assignor := assign.New("tenants"`, `Topics(assign.Topic{Name: "a.logs", Partitions: 3}, assign.Topic{Name: "a.spans", Partitions: 2}, assign.Topic{Name: "b.logs"})`},

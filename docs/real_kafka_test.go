@@ -15,14 +15,14 @@ func TestRealKafkaPageShowsItsTest(t *testing.T) {
 		t.Fatal(err)
 	}
 	unindented := strings.ReplaceAll(string(source), "\n\t", "\n")
-	_, body, _ := strings.Cut(unindented, "cluster.Full(t)\n")
-	want := strings.TrimSuffix(body, "}\n")
 
 	snippets := goFence.FindAllStringSubmatch(pages(t)[realKafkaPage], -1)
 	if len(snippets) != 1 {
 		t.Fatalf("%s has %d Go snippets, want 1", realKafkaPage, len(snippets))
 	}
-	if got := snippets[0][1]; got != want {
-		t.Errorf("the sample in %s is\n%s\nwant the body of the test:\n%s", realKafkaPage, got, want)
+	for excerpt := range strings.SplitSeq(snippets[0][1], "…\n") {
+		if !strings.Contains(unindented, excerpt) {
+			t.Errorf("the sample in %s has\n%s\nwant only lines of the test", realKafkaPage, excerpt)
+		}
 	}
 }

@@ -37,7 +37,7 @@ type Member struct {
 
 	cfg Config
 
-	// The components; docs/architecture.md shows how they relate.
+	// The components; the repository's DESIGN.md shows how they relate.
 	events   *events.Emitter
 	budget   *shutdown.Budget
 	channel  *channel.Channel

@@ -44,7 +44,7 @@ const (
 
 // BenchmarkByKeyVersusParallelConsumer compares ByKey with Confluent's Parallel Consumer, on the
 // same topic and with the same concurrency. Each side runs in its own process; see costSides. It
-// prints the table "Per-key parallelism" of docs/reference/benchmarks.md.
+// prints a Markdown table.
 func BenchmarkByKeyVersusParallelConsumer(b *testing.B) {
 	build := exec.CommandContext(b.Context(), "mvn", "-q", "-B", "-f", "parallelconsumer/pom.xml", "process-classes")
 	if out, err := build.CombinedOutput(); err != nil {
