@@ -139,6 +139,9 @@ func (h *Hooks) SetAnnounce(on bool) { h.group.SetAnnounce(on) }
 // leader when an input to its assignor or hooks has changed. reason is a short
 // description that appears among the causes of the rebalance.
 //
+// Each member that calls Replan causes its own rebalance. If all members watch
+// the input, call it only if [Hooks.Leading] is true.
+//
 // Replan triggers at most one rebalance per [HooksConfig.ReplanInterval].
 // Further calls within the interval are combined into one rebalance at its end,
 // unless another rebalance happens first.

@@ -17,6 +17,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/handover"
 	"github.com/groupkit/groupkit/member/internal/meter"
+	"github.com/groupkit/groupkit/member/internal/retry"
 	"github.com/groupkit/groupkit/member/internal/session"
 	"github.com/groupkit/groupkit/member/internal/shutdown"
 	"github.com/groupkit/groupkit/member/internal/warmup"
@@ -46,6 +47,7 @@ type Member struct {
 	handover *handover.Handover // likewise
 	warmUps  *warmup.Tracker    // nil without Config.WarmUp
 	commits  *commit.Committer
+	writer   *retry.Writer
 	consumer *consume.Consumer
 
 	client       *kgo.Client        // nil if New failed
@@ -66,9 +68,7 @@ type Member struct {
 }
 
 // Client returns the member's kgo client, for producing and for your own
-// requests. Do not use it to poll, commit, pause or change subscriptions. To
-// consume other topics, restart the member with other [Config.Topics], or
-// subscribe to a pattern with kgo.ConsumeRegex.
+// requests. Do not use it to poll, commit or pause.
 //
 // [Member.Close] closes the client; if anything else closes it, Run returns
 // kgo.ErrClientClosed. Do not use it to join another group: kgo sends all
@@ -98,6 +98,22 @@ type Member struct {
 // fails while the handler is running causes only one redelivery; after that,
 // the handler's result stands. If OnFailure was running, its [Skip] of several
 // records waits for the write. Close flushes all records.
+//
+// # Changing topics
+//
+// The client's AddConsumeTopics and PurgeTopicsFromConsuming change this member's
+// subscription, with either group protocol. They trigger a rebalance and do not
+// wait for it, so a handler may call them. A removed topic's partitions drain and
+// commit as in any revocation. An added topic starts at its committed offsets, or
+// else at kgo.ConsumeStartOffset.
+//
+//   - [Config.RetryDelays] covers only [Config.Topics]. For another topic the
+//     member logs a warning, and failures go directly to OnFailure. The retry
+//     topics of a removed topic are still consumed.
+//   - If a topic is added back before its partitions were revoked, their handlers
+//     are canceled, and uncommitted records are redelivered.
+//   - A topic that does not exist yet is found within kgo.MetadataMaxAge.
+//   - With kgo.ConsumeRegex, the patterns alone decide the subscription.
 func (m *Member) Client() *kgo.Client { return m.client }
 
 // Produce writes the output of a handler or of OnFailure with [Member.Client].

@@ -3,6 +3,7 @@ package fetch
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -155,6 +156,9 @@ func (r *recovery) recreated(topic string) {
 // resubscribe makes kgo forget a topic and consume it again. It waits until the partitions are revoked.
 func (r *recovery) resubscribe(topic string) {
 	client := r.fetcher.cfg.Client
+	if !slices.Contains(client.GetConsumeTopics(), topic) {
+		return // the user has removed it
+	}
 	client.PurgeTopicsFromConsuming(topic)
 	client.AddConsumeTopics(topic)
 }

@@ -53,6 +53,8 @@ type Writer struct {
 	recheck  chan struct{} // capacity 1: a retry topic is missing
 	denied   atomic.Bool   // a write to a retry topic was denied since the last check
 
+	uncovered sync.Map // the topics that WarnIfUncovered has reported
+
 	mu       sync.Mutex
 	problems map[string]error // by retry topic
 	former   []string         // consumed retry topics whose delay is no longer configured

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
@@ -25,10 +24,12 @@ const unknownSize = math.MaxInt32
 
 // initialSizes are the partition counts of the topics when the group first consumed them. Partitions that
 // are added later start at their first record, even if kgo.ConsumeStartOffset is the end. The commits of
-// partition 0 store the count for later members. Without such a commit, a member uses its own start.
+// partition 0 store the count for later members. Without such a commit, a member uses its own start, or
+// the first assignment of a topic that was added at run time.
 type initialSizes struct {
-	channel *channel.Channel
-	topics  []string
+	channel  *channel.Channel
+	topics   []string
+	patterns bool
 
 	mu     xsync.Mutex
 	counts map[string]int32 // nil until a broker has responded
@@ -44,24 +45,38 @@ func (r *Resolver) Run(ctx context.Context) {
 	}
 }
 
-// fetch requests the counts unless they are known, and reports whether they are.
-func (s *initialSizes) fetch(ctx context.Context) bool {
+// knowsLocked reports whether counts covers a topic. With patterns it lists all topics, so a missing one had no partitions.
+func (s *initialSizes) knowsLocked(topic string) bool {
+	if s.patterns {
+		return s.counts != nil
+	}
+	_, known := s.counts[topic]
+	return known
+}
+
+// fetch requests the counts of the configured and the given topics unless they are known, and reports whether they are.
+func (s *initialSizes) fetch(ctx context.Context, topics ...string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.counts != nil {
+	missing := slices.DeleteFunc(slices.Clone(topics), s.knowsLocked)
+	if s.counts == nil {
+		missing = append(missing, s.topics...)
+	} else if len(missing) == 0 {
 		return true
 	}
 	ctx, cancel := context.WithTimeout(ctx, request.ListTimeout)
 	defer cancel()
-	req := kgox.MetadataRequest(s.topics...)
-	if kgox.Value[bool](s.channel.Client(), kgo.ConsumeRegex) {
+	req := kgox.MetadataRequest(missing...)
+	if s.patterns {
 		req.Topics = nil // all
 	}
 	resp, err := req.RequestWith(ctx, s.channel)
 	if err != nil {
 		return false
 	}
-	s.counts, s.loaded = make(map[string]int32, len(resp.Topics)), make(map[string]bool)
+	if s.counts == nil {
+		s.counts = make(map[string]int32, len(resp.Topics))
+	}
 	for _, topic := range resp.Topics {
 		switch err := kerr.ErrorForCode(topic.ErrorCode); {
 		case topic.Topic == nil:
@@ -76,7 +91,7 @@ func (s *initialSizes) fetch(ctx context.Context) bool {
 
 // isNew reports whether a partition was added after the group, or else the member, started.
 func (s *initialSizes) isNew(ctx context.Context, tp kgox.TopicPartition) bool {
-	if !s.fetch(ctx) {
+	if !s.fetch(ctx, tp.Topic) {
 		return false
 	}
 	s.mu.Lock()
@@ -87,7 +102,7 @@ func (s *initialSizes) isNew(ctx context.Context, tp kgox.TopicPartition) bool {
 // LoadSizes reads the initial partition counts that the group has stored, once per topic. Call it before Resolve.
 func (r *Resolver) LoadSizes(ctx context.Context, topics []string) {
 	s := &r.sizes
-	if !r.startsAtEnd() || !s.fetch(ctx) {
+	if !r.startsAtEnd() || !s.fetch(ctx, topics...) {
 		return
 	}
 	s.mu.Lock()
@@ -127,7 +142,7 @@ func (r *Resolver) Annotate(req *kmsg.OffsetCommitRequest) {
 	for i := range req.Topics {
 		topic := &req.Topics[i]
 		n := s.counts[topic.Topic]
-		if s.counts == nil || n == unknownSize {
+		if !s.knowsLocked(topic.Topic) || n == unknownSize {
 			continue
 		}
 		for j := range topic.Partitions {
@@ -142,7 +157,9 @@ func (r *Resolver) Annotate(req *kmsg.OffsetCommitRequest) {
 func (r *Resolver) Recreated(topic string) (first bool) {
 	r.sizes.mu.Lock()
 	defer r.sizes.mu.Unlock()
-	delete(r.sizes.counts, topic)
+	if r.sizes.counts != nil {
+		r.sizes.counts[topic] = 0
+	}
 	first = !r.sizes.recreated[topic]
 	r.sizes.recreated[topic] = true
 	return first
