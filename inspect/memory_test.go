@@ -1,3 +1,5 @@
+//go:build linux
+
 package inspect_test
 
 import (
@@ -20,6 +22,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/virtualtime"
 )
 
 // Cluster sizes, and the memory limit of the child process. GROUPKIT_FULL=1 selects the full size.
@@ -47,6 +50,7 @@ type cost struct {
 // The reduced cluster runs in the child in virtual time, so its memory counts too. The full one
 // runs in the parent, over TCP.
 func TestMemoryOfManyGroupsAndPartitions(t *testing.T) {
+	virtualtime.Require(t)
 	if task := os.Getenv(memoryTask); task != "" {
 		runMemoryTask(t, task)
 		return

@@ -40,7 +40,7 @@ func simulate(t *testing.T, setup Setup, scenario func(t *T, c *Cluster)) {
 	runtime.GC() // seeded runs disable the collector, which would change the scheduling
 	from := realTime()
 	cryptotest.SetGlobalRandom(t, setup.Seed) // for topic IDs and KIP-848 member IDs
-	virtualtime.Test(t, "`make simulate`, or `simulate/test.sh -run NAME`", func(real *testing.T) {
+	virtualtime.Test(t, func(real *testing.T) {
 		seedRuntime(setup.Seed)
 		t := &T{T: real, all: fnv.New64a(), began: time.Now(), last: setup.Last}
 		c := newCluster(t, coordinators, setup)

@@ -17,7 +17,7 @@ import (
 // synctests tag. Members that f started are closed when it returns.
 func Test(t *testing.T, f func(t *testing.T, kafka *Kafka)) {
 	t.Helper()
-	virtualtime.Test(t, "`go test -tags synctests`", func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		f(t, &Kafka{t: t, cluster: kafkatest.NewCluster(t, kfake.NumBrokers(1))})
 	})
 }

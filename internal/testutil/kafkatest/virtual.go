@@ -16,10 +16,10 @@ import (
 // InVirtualTime runs a test in a testing/synctest bubble, whose clock advances when all goroutines
 // are blocked. Create clusters and clients inside the bubble. Call t.Run and t.Parallel outside it,
 // and decompress zstd outside it too: kgo closes its decoders in a finalizer, which crashes the
-// process if they were created in a bubble.
+// process if they were created in a bubble. Without the synctests build tag, the test is skipped.
 func InVirtualTime(t *testing.T, f func(t *testing.T)) {
 	t.Helper()
-	virtualtime.Test(t, "`make unit`, or `go test -tags synctests`", f)
+	virtualtime.Test(t, f)
 }
 
 // A Cluster is a fake cluster on an in-memory network, for tests in virtual time.
