@@ -10,7 +10,7 @@ PLUGINS := plugin/otel plugin/prom
 # Modules whose code is checked.
 MODULES := . examples/stateful integration integration/browser simulate bench tools $(PLUGINS)
 
-.PHONY: help demo kafka playground test unit unit-race unit-modules simulate compare compare-balance compat fuzz mutate integration full predict soak lint vulncheck bench bench-deploy bench-skew bench-inspect bench-transact cost
+.PHONY: help demo kafka playground test unit smoke extended race simulate compare compare-balance compat fuzz mutate integration full predict soak release-snapshot lint vet-platforms vulncheck bench bench-deploy bench-skew bench-inspect bench-transact cost
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | expand -t 14
@@ -32,13 +32,16 @@ playground: ## build the `groupctl demo --web` page as a static site
 	cp cmd/groupctl/internal/web/page/* $(PLAYGROUND)
 	cp cmd/groupctl/internal/web/wasm/*.js "$$(go env GOROOT)/lib/wasm/wasm_exec.js" $(PLAYGROUND)
 
-test: $(BIN)/gotestsum ## unit tests, simulations and tests on a real Kafka; on Debian as root it installs what is missing
-	rm -rf .cache/tests
-	scripts/c-compiler.sh
-	$(MAKE) --no-print-directory -j3 unit-race unit-modules simulate
-	$(MAKE) --no-print-directory integration
-	scripts/get-plugins.sh $(PLUGINS)
-	scripts/slowest.sh
+test: ## all unit tests, then the smoke test on a real Kafka; needs only Go and Docker
+	@$(MAKE) --no-print-directory unit
+	@$(MAKE) --no-print-directory smoke
+
+extended: $(BIN)/gotestsum ## what CI runs after `make test`: the race detector, simulations and the other tests on a real Kafka
+	@rm -rf .cache/tests
+	@$(MAKE) --no-print-directory -j2 race simulate
+	@$(MAKE) --no-print-directory integration
+	@scripts/get-plugins.sh $(PLUGINS)
+	@scripts/slowest.sh
 
 # Virtual time advances in tests with a kgo client only under this tag; see internal/testutil/virtualtime.
 TAGS := -tags synctests
@@ -54,36 +57,38 @@ RACE := -race -cpu 1
 # Packages whose tests are slow with the race detector. Like the plugins, they use it only in `make full`.
 HEAVY := ./member/internal/buffer ./inspect ./inspect/act ./inspect/deadletters ./inspect/metrics ./cmd/groupctl/... ./docs/... ./examples/...
 
-# The race detector would sleep for a second after each package, and it makes collections slow.
-unit-race unit-modules: export GORACE ?= atexit_sleep_ms=0
-unit-race unit-modules simulate: export GOGC ?= 400
+# Fewer garbage collections make both the compiler and the tests faster.
+unit smoke race simulate: export GOGC ?= 400
 
-unit: $(BIN)/gotestsum ## tests that need no Kafka; those of the concurrent core with the race detector
-	scripts/c-compiler.sh
-	@$(MAKE) --no-print-directory -j2 unit-race unit-modules
+# Packages start in the order in which they are named, and member takes longest. Virtual time is cheapest on one CPU.
+# In the module integration, only the root package needs Kafka.
+unit: ## all tests that need no Kafka
+	@scripts/gotest.sh -cpu 1 $(TAGS) -timeout 20m ./member ./...
+	@for plugin in $(PLUGINS); do ( cd $$plugin && ../../scripts/gotest.sh -cpu 1 $(TAGS) ./... ) || exit 1; done
+	@cd tools && ../scripts/gotest.sh ./...
+	@cd integration && ../scripts/gotest.sh $$(go list ./... | grep /integration/)
+
+SMOKE := '^TestSmoke$$'
+
+smoke: ## the coordinator's hash, a custom assignor, and Lead, controller and partition leader failovers on a real Kafka
+	@integration/engine.sh run -- integration/test.sh -timeout 20m -run $(SMOKE) .
+
+# The race detector would sleep for a second after each package.
+race: export GORACE ?= atexit_sleep_ms=0
+race: ## the unit tests of the concurrent core with the race detector; needs a C compiler
+	@scripts/c-compiler.sh
+	@scripts/gotest.sh $(RACE) $(TAGS) -timeout 20m ./member $$(go list ./... | grep -vxF "$$(go list $(PURE) $(HEAVY))")
 
 # gotest.sh builds it too, but concurrent first builds would replace a running binary.
 $(BIN)/gotestsum: tools/go.mod tools/go.sum
 	go -C tools build -o $@ gotest.tools/gotestsum
-
-# Packages start in the order in which they are named, and member takes longest.
-unit-race:
-	scripts/gotest.sh $(RACE) $(TAGS) -timeout 20m ./member $$(go list ./... | grep -vxF "$$(go list $(PURE) $(HEAVY))")
-
-# One package at a time, because these run beside unit-race.
-unit-modules:
-	scripts/gotest.sh -p 1 $(TAGS) -timeout 20m $(PURE)
-	scripts/gotest.sh -p 1 -cpu 1 $(TAGS) -timeout 20m $(HEAVY)
-	cd integration && ../scripts/gotest.sh $(TAGS) ./released/...
-	for plugin in $(PLUGINS); do ( cd $$plugin && ../../scripts/gotest.sh -cpu 1 $(TAGS) ./... ) || exit 1; done
-	cd tools && ../scripts/gotest.sh ./...
 
 # Seeds of `make compare` that `make simulate` includes: failover timeouts with latency, a slow coordinator with each
 # protocol, and a lost SyncGroup.
 COMPARED := 36,38,72,83
 
 simulate: ## members against Kafka's coordinator in virtual time; SEED, WALKS or HOURS select only the random runs
-	$(if $(SEED)$(WALKS)$(HOURS),,simulate/test.sh -cpu 1)
+	@$(if $(SEED)$(WALKS)$(HOURS),,simulate/test.sh -cpu 1)
 	@COMPARE=$(if $(SEED)$(WALKS)$(HOURS),,$(COMPARED)) SEED=$(SEED) WALKS=$(WALKS) HOURS=$(HOURS) TIMEOUTS=$(TIMEOUTS) FAULTS=$(FAULTS) EVENTS=$(EVENTS) REQUESTS=$(REQUESTS) RESULTS=$(RESULTS) simulate/walks.sh
 
 compare: ## members compared with plain kgo loops on slow and half-broken networks; SEED= is the first seed, SEEDS= their number
@@ -93,7 +98,7 @@ compare-balance: ## AutoBalance compared with the default assignor and a control
 	GOGC=400 go test $(TAGS) -count=1 -v -timeout 2h -run TestRandomWorkloadsWithRealMembers ./member/internal/autobalance -seed $(or $(SEED),1) -seeds $(or $(SEEDS),50)
 
 # The latest release.
-RELEASE := 55ba338f
+RELEASE := be254bb6
 
 compat: export GOGC ?= 400
 compat: ## the latest release's tests against the current code; PKG=./member selects packages, RUN=regexp tests, WORKERS= the tests run at a time
@@ -115,11 +120,13 @@ else
 	  scripts/mutate.sh $(MUTATED) && exit $$parts
 endif
 
-integration: ## tests on a real Kafka in containers
-	integration/engine.sh run -- integration/test.sh
+# kcat is the librdkafka member. If it cannot be installed, only the tests that need it fail.
+integration: ## the tests on a real Kafka that `make smoke` leaves out
+	-scripts/debian-packages.sh kcat=kcat
+	integration/engine.sh run -- integration/test.sh -timeout 60m -parallel 16 -skip $(SMOKE) .
 
 full: ## all tests at full size, with older Kafka versions, ZooKeeper, other clients and browsers (about an hour)
-	scripts/debian-packages.sh chromium=chromium pg_createcluster=postgresql
+	scripts/debian-packages.sh chromium=chromium kcat=kcat pg_createcluster=postgresql
 	go test $(RACE) $(TAGS) -count=1 -timeout 20m $(HEAVY)
 	for plugin in $(PLUGINS); do go -C $$plugin test $(RACE) $(TAGS) -count=1 ./... || exit 1; done
 	go -C integration/browser test -count=1 .
@@ -141,11 +148,17 @@ release-snapshot: ## archives, images and checksums of groupctl for this commit,
 	rm -rf dist
 	go -C tools run ./release $(if $(PLATFORMS),-platforms $(PLATFORMS))
 
+# With the tag, the linters and the unit tests share one build.
 lint: $(BIN)/staticcheck ## gofmt, go vet, staticcheck, and tidy go.mod files
 	@files=$$(gofmt -l $(wildcard *.go) */) || exit 1; \
 	  if [ -n "$$files" ]; then echo "not formatted, run gofmt -w on:" $$files; exit 1; fi
 	@for module in $(MODULES); do \
-	  ( cd $$module && go vet ./... && $(BIN)/staticcheck ./... && go mod tidy -diff ) || exit 1; done
+	  ( cd $$module && go vet $(TAGS) ./... && $(BIN)/staticcheck $(TAGS) ./... && go mod tidy -diff ) || exit 1; done
+
+# Not part of lint, because it compiles all dependencies again for each platform.
+vet-platforms: ## go vet of every module for macOS, and of the root module for Windows
+	for module in $(MODULES); do GOOS=darwin GOARCH=arm64 go -C $$module vet ./... || exit 1; done
+	GOOS=windows GOARCH=amd64 go vet ./...
 
 $(BIN)/staticcheck: tools/go.mod tools/go.sum
 	go -C tools build -o $@ honnef.co/go/tools/cmd/staticcheck

@@ -49,9 +49,7 @@ func groupNames() []string {
 	return names
 }
 
-func TestComputedCoordinatorMatchesFindCoordinator(t *testing.T) {
-	t.Parallel()
-	c := cluster.Shared(t)
+func computedCoordinatorMatchesFindCoordinator(t *testing.T, c *cluster.Cluster) {
 	client := harness.NewClient(t, c)
 	names := groupNames()
 	others := kadm.NewClient(harness.NewClient(t, c))

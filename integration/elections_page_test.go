@@ -63,7 +63,7 @@ func (g groupctl) checkManual(t *testing.T, block string, args ...string) {
 // departure of one member.
 func electionsAreDocumented(t *testing.T, c *cluster.Cluster) {
 	if os.Getenv("GROUPKIT_DOCS") != "1" {
-		cluster.Full(t) // the other parts of TestElections cover each failover
+		cluster.Full(t) // TestSmoke and the rest of TestElections cover each failover
 	}
 	g := buildGroupctl(t, c)
 	in := inspect.New(harness.NewClient(t, c), inspect.CreateInternalTopics())

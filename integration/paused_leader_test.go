@@ -7,7 +7,7 @@ import (
 	"github.com/groupkit/groupkit/integration/soak"
 )
 
-// SIGSTOP cannot be simulated, so this fault of the soak also runs in `make test`, on the cluster
+// SIGSTOP cannot be simulated, so this fault of the soak also runs in CI, on the cluster
 // that the suite has started anyway.
 func TestPausedLeaderIsReplacedAndFenced(t *testing.T) {
 	t.Parallel()

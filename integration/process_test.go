@@ -188,10 +188,9 @@ func (p *process) kill(t *testing.T) {
 	p.leading = false
 }
 
-func TestWhenTheLeaderProcessIsKilledAnotherLeadsAndNoRecordIsLost(t *testing.T) {
-	t.Parallel()
+// leaderProcessIsReplaced kills the process that runs Lead, while records arrive.
+func leaderProcessIsReplaced(t *testing.T, c *cluster.Cluster) {
 	const partitions = 6
-	c := cluster.Shared(t)
 	topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
 	processes := make([]*process, 3)
 	for i := range processes {

@@ -13,23 +13,15 @@ import (
 	"github.com/groupkit/groupkit/integration/soak"
 )
 
-// TestElections runs all tests that kill brokers, one at a time on one cluster. Each broker is
+// TestElections runs the tests that kill brokers, one at a time on one cluster. Each broker is
 // restarted before the next is killed. The last tests change the dynamic quorum.
 func TestElections(t *testing.T) {
 	t.Parallel() // Go resumes the last file's tests first, and this one takes longest
-	c := cluster.Start(t, cluster.WithDynamicQuorum(), cluster.WithProperty("auto.create.topics.enable", "true"),
-		// Otherwise the controller moves leaders back every 5 minutes.
-		cluster.WithProperty("auto.leader.rebalance.enable", "false"))
-	for _, election := range []struct {
-		name string
-		run  func(*testing.T, *cluster.Cluster)
-	}{
+	runOnOwnCluster(t, []clusterTest{
 		{"inspecting a topic does not create it", topicIsNotCreated},
 		{"the manual shows the real output", electionsAreDocumented},
-		{"a killed controller is replaced", controllerIsReplaced},
 		{"a killed coordinator is replaced and members continue", coordinatorIsReplaced},
 		{"terms outlive their coordinator", termsOutliveTheirCoordinator},
-		{"a killed partition leader is replaced in replica order", partitionLeaderIsReplaced},
 		{"members and their coordinator fail together", soak.CrashWithCoordinator},
 		{"a preferred election restores leaders", preferredLeadersAreRestored},
 		{"a preferred election is watched", preferredElectionIsWatched},
@@ -38,8 +30,22 @@ func TestElections(t *testing.T) {
 		{"the offsets topic is created on request only", offsetsTopicIsCreatedOnRequest},
 		{"a removed voter becomes an observer", controllerObserves},
 		{"a voter whose broker is fenced still votes", fencedBrokerVotes},
-	} {
-		if !t.Run(election.name, func(t *testing.T) { election.run(t, c) }) {
+	})
+}
+
+// A clusterTest has a cluster to itself, and restarts the brokers that it kills.
+type clusterTest struct {
+	name string
+	run  func(*testing.T, *cluster.Cluster)
+}
+
+// runOnOwnCluster starts a cluster, and runs the tests on it in order until one fails.
+func runOnOwnCluster(t *testing.T, tests []clusterTest) {
+	c := cluster.Start(t, cluster.WithDynamicQuorum(), cluster.WithProperty("auto.create.topics.enable", "true"),
+		// Otherwise the controller moves leaders back every 5 minutes.
+		cluster.WithProperty("auto.leader.rebalance.enable", "false"))
+	for _, test := range tests {
+		if !t.Run(test.name, func(t *testing.T) { test.run(t, c) }) {
 			return // the cluster may be in any state
 		}
 	}

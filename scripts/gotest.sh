@@ -5,6 +5,8 @@ set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 go -C "$root/tools" build -o "$root/.cache/bin/gotestsum" gotest.tools/gotestsum
 mkdir -p "$root/.cache/tests"
+# A test that lacks the synctests tag fails instead of being skipped; see internal/testutil/virtualtime.
+export GROUPKIT_REQUIRE_SYNCTESTS=1
 format=${GOTESTSUM_FORMAT:-pkgname}
 for arg; do
   case $arg in
@@ -15,8 +17,8 @@ done
 times=$(mktemp "$root/.cache/tests/times.XXXXXXXX")
 code=0
 # `make lint` runs go vet.
-"$root/.cache/bin/gotestsum" --format "$format" --hide-summary skipped --jsonfile-timing-events "$times" -- -vet=off "$@" || code=$?
-# Tests are skipped only if `make full` runs them.
-left=$(sed -nE 's/.*"Action":"skip".*"Test":"([^"]+)".*/  \1/p' "$times")
-[ -z "$left" ] || printf '%d tests run only in `make full`:\n%s\n' "$(wc -l <<<"$left")" "$left"
+"$root/.cache/bin/gotestsum" --format "$format" --format-hide-empty-pkg --hide-summary skipped \
+  --jsonfile-timing-events "$times" -- -vet=off "$@" || code=$?
+skipped=$(sed -nE 's/.*"Action":"skip".*"Test":"([^"]+)".*/\1/p' "$times" | paste -sd ' ' -)
+[ -z "$skipped" ] || echo "Skipped (most run in \`make full\`): $skipped"
 exit "$code"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # promtool.sh ARGS... runs Prometheus's promtool. If that is missing, it extracts the binary from
 # Debian's package into .cache/bin, because installing it needs root and may start a server.
-# Without apt-get it exits with 3.
+# If it cannot get promtool it exits with 3, and the tests that need it are skipped.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 bin=$root/.cache/bin
@@ -20,7 +20,7 @@ if ! command -v promtool >/dev/null; then
   update() { flock --close "$root/scripts/debian-packages.sh" apt-get -o DPkg::Lock::Timeout=300 -o Acquire::Retries=3 update; }
   {
     download || { [ "$(id -u)" = 0 ] && update && download; }
-  } >log 2>&1 || { cat log >&2; echo "apt-get could not download promtool or prometheus: run apt-get update as root, or install promtool" >&2; exit 1; }
+  } >log 2>&1 || { cat log >&2; echo "apt-get could not download promtool or prometheus: run apt-get update as root, or install promtool" >&2; exit 3; }
   dpkg-deb --fsys-tarfile ./*.deb | tar -x ./usr/bin/promtool
   mkdir -p "$bin"
   mv usr/bin/promtool "$bin/promtool.$$"

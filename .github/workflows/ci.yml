@@ -39,6 +39,7 @@ jobs:
           go-version: "1.26"
           check-latest: true
           cache: false # it would take the place of the test job's cache, which has the same key
+      - run: make vet-platforms
       - run: make release-snapshot
       - name: Run the demo from the Linux archive
         run: |

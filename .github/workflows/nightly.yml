@@ -82,7 +82,7 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
       - run: scripts/upgrade-franz-go.sh
-      - run: make --keep-going unit simulate integration
+      - run: make --keep-going unit smoke race simulate integration
 
   plugins:
     name: Plugins with the library version that they require
