@@ -6,7 +6,8 @@
 #   engine.sh env             print the export line that reaches the engine
 #   engine.sh stop            stop the private engine that `start` left
 #
-# An engine that already responds, at DOCKER_HOST or a usual socket, is used and never stopped.
+# An engine that already responds, at DOCKER_HOST, a usual socket, docker.host in
+# ~/.testcontainers.properties or the current Docker context, is used and never stopped.
 # Otherwise, as root on a Debian-like system, this installs docker.io and starts a private dockerd.
 # Concurrent runs share it, and the last one stops it.
 #
@@ -53,6 +54,14 @@ ping() {
   esac
 }
 
+# property NAME prints a setting of testcontainers, without the backslashes that Java writes.
+property() {
+  sed -nE "s/^ *$1 *[=:] *//p" "${HOME:-/nonexistent}/.testcontainers.properties" 2>/dev/null | tr -d '\\\r ' | tail -n1
+}
+
+# context_host prints the address in the Docker CLI's current context, which Colima and OrbStack set.
+context_host() { DOCKER_HOST='' docker context inspect --format '{{.Endpoints.docker.Host}}' 2>/dev/null; }
+
 # find_engine sets ENGINE to the address of an engine that this script does not manage. For a
 # non-root user, that includes root's private engine.
 find_engine() {
@@ -62,9 +71,11 @@ find_engine() {
     if ping "$DOCKER_HOST"; then ENGINE=$DOCKER_HOST; return 0; fi
     [ -n "$DENIED" ] || say "no engine responds at DOCKER_HOST=$DOCKER_HOST, trying the usual sockets"
   fi
-  for candidate in /var/run/docker.sock "${XDG_RUNTIME_DIR:-/nonexistent}/docker.sock" \
-    "${HOME:-/nonexistent}/.docker/run/docker.sock" "${HOME:-/nonexistent}/.docker/desktop/docker.sock"; do
-    if ping "unix://$candidate"; then ENGINE=unix://$candidate; return 0; fi
+  # In the order in which testcontainers tries them.
+  for candidate in "$(property tc.host)" unix:///var/run/docker.sock "$(property docker.host)" \
+    "unix://${XDG_RUNTIME_DIR:-/nonexistent}/docker.sock" "unix://${HOME:-/nonexistent}"/.docker/{run,desktop}/docker.sock \
+    "$(context_host)"; do
+    if [ -n "$candidate" ] && ping "$candidate"; then ENGINE=$candidate; return 0; fi
   done
   return 1
 }

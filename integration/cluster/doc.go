@@ -67,7 +67,12 @@
 //
 // # The Docker engine and the image
 //
-// The engine is found through DOCKER_HOST or the usual sockets. If none responds, [Start] and
-// [Shared] fail with [ErrNoEngine]. Package image finds, pulls or builds the image, and KAFKA_IMAGE
-// overrides it.
+// The engine is found as testcontainers finds it: through DOCKER_HOST, the usual sockets or
+// ~/.testcontainers.properties. If none responds, [Start] and [Shared] fail with [ErrNoEngine].
+//
+// If published ports are on another host, as in a CI container with a mounted Docker socket, set
+// TESTCONTAINERS_HOST_OVERRIDE. Brokers then advertise that host, and their ports are published on
+// all addresses of the engine's machine.
+//
+// Package image finds, pulls or builds the image, and KAFKA_IMAGE overrides it.
 package cluster

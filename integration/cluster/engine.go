@@ -20,7 +20,7 @@ var ErrNoEngine = errors.New("no Docker engine responds: start Docker or set DOC
 	"or, as root on Debian, use groupkit's `integration/engine.sh run -- go test ./...`, " +
 	"which installs and starts an engine")
 
-// localhost is the only address of this machine that the clusters listen on.
+// localhost is the address that the clusters of a local engine listen on.
 const localhost = "127.0.0.1"
 
 // engine is the Docker engine that clusters run on.
@@ -31,18 +31,10 @@ type engine struct {
 
 // connect finds the engine as testcontainers does, and pings it.
 func connect(ctx context.Context) (*engine, error) {
-	local := isLocal(os.Getenv("DOCKER_HOST"))
-	// testcontainers reads these once, on first use. This package has its own reaper, because
-	// Ryuk's image cannot be pulled everywhere. Inside a container, a local engine would be
-	// mistaken for a remote one.
-	settings := map[string]string{"TESTCONTAINERS_RYUK_DISABLED": "true"}
-	if local {
-		settings["TESTCONTAINERS_HOST_OVERRIDE"] = localhost
-	}
-	for key, value := range settings {
-		if err := os.Setenv(key, value); err != nil {
-			return nil, fmt.Errorf("set %s: %w", key, err)
-		}
+	// testcontainers reads this once, on first use. This package has its own reaper, because
+	// Ryuk's image cannot be pulled everywhere.
+	if err := os.Setenv("TESTCONTAINERS_RYUK_DISABLED", "true"); err != nil {
+		return nil, fmt.Errorf("set TESTCONTAINERS_RYUK_DISABLED: %w", err)
 	}
 	// Its log lines for every container would bury the test output.
 	containerlog.SetDefault(containerlog.NewNoopLogger())
@@ -61,16 +53,25 @@ func connect(ctx context.Context) (*engine, error) {
 	if _, err := docker.Ping(ctx, client.PingOptions{}); err != nil {
 		return nil, errors.Join(fmt.Errorf("%w (%v)", ErrNoEngine, firstLine(err)), docker.Close())
 	}
-	host := localhost
-	if !local {
-		if host, err = provider.DaemonHost(ctx); err != nil {
-			return nil, errors.Join(fmt.Errorf("find the address of the Docker engine: %w", err), docker.Close())
-		}
+	host, err := publishedHost(ctx, provider, docker.DaemonHost())
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("find the address of the Docker engine: %w", err), docker.Close())
 	}
 	return &engine{DockerClient: docker, host: host}, nil
 }
 
-// isLocal reports whether the engine at that DOCKER_HOST publishes ports on this machine.
+// publishedHost returns the host at which this process reaches the ports of the engine at address.
+func publishedHost(ctx context.Context, provider *testcontainers.DockerProvider, address string) (string, error) {
+	override := os.Getenv("TESTCONTAINERS_HOST_OVERRIDE")
+	overridden := override != "" && override != "localhost"
+	if isLocal(address) && !overridden {
+		// Inside a container, testcontainers would mistake a local engine for a remote one.
+		return localhost, nil
+	}
+	return provider.DaemonHost(ctx)
+}
+
+// isLocal reports whether the engine at that address publishes ports on this machine.
 func isLocal(address string) bool {
 	if address == "" {
 		return true

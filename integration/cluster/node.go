@@ -174,7 +174,7 @@ func (n *node) endpoint() *dockernetwork.EndpointSettings {
 }
 
 // publishOn returns the address to publish ports on: loopback for a local engine, and all addresses
-// for a remote engine.
+// for a remote engine or another host override.
 func publishOn(host string) netip.Addr {
 	if host == localhost {
 		return netip.MustParseAddr(localhost)

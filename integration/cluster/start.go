@@ -5,19 +5,19 @@ import (
 	"testing"
 )
 
-// ownClusters limits the clusters of individual tests to two at a time, in addition to the shared cluster.
+// ownClusters lets two tests at a time have their own clusters, in addition to the shared cluster.
 // More would slow each other down.
-var ownClusters = make(chan struct{}, 2)
+var ownClusters = newTestLimit(2)
 
 // Start starts a cluster for one test, and removes it when the test or the process ends. If the
 // test failed, it logs the tail of each node's log.
 //
-// At most two tests have their own cluster at a time, so Start may wait for another test to end.
+// At most two tests have their own clusters at a time, so a test's first Start may wait for another
+// test to end; call t.Parallel before it. Further calls in that test and its subtests do not wait.
 // Without a Docker engine the test fails; it is never skipped.
 func Start(t testing.TB, options ...Option) *Cluster {
 	t.Helper()
-	ownClusters <- struct{}{}
-	t.Cleanup(func() { <-ownClusters })
+	t.Cleanup(ownClusters.acquire(t.Name()))
 	c, err := start(t.Context(), "", t.Logf, options)
 	if err != nil {
 		t.Fatal(err)
