@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -82,6 +83,7 @@ func TestEnsureReportsWhatIsMissing(t *testing.T) {
 		}
 	})
 	t.Run("no Maven, recipe outdated", func(t *testing.T) {
+		requireLinux(t)
 		t.Setenv("KAFKA_IMAGE", "")
 		t.Setenv("PATH", t.TempDir())
 		engine := &fakeEngine{images: map[string]string{"groupkit/kafka:4.4.0": "an older recipe"}}
@@ -103,6 +105,7 @@ func TestEnsureReportsWhatIsMissing(t *testing.T) {
 		}
 	})
 	t.Run("Maven fails", func(t *testing.T) {
+		requireLinux(t)
 		t.Setenv("KAFKA_IMAGE", "")
 		t.Setenv("PATH", scripts(t, map[string]string{"mvn": "printf '\\033[0m[ERROR] no such version\\n'; echo [ERROR]; echo [ERROR] read more; exit 1"}))
 		engine := &fakeEngine{}
@@ -117,8 +120,16 @@ func TestEnsureReportsWhatIsMissing(t *testing.T) {
 	})
 }
 
+func requireLinux(t *testing.T) {
+	t.Helper()
+	if runtime.GOOS != "linux" {
+		t.Skip("images are built only on Linux")
+	}
+}
+
 // An interrupted build stops its tools and removes its directory.
 func TestInterruptedBuild(t *testing.T) {
+	requireLinux(t)
 	t.Setenv("KAFKA_IMAGE", "")
 	folder := t.TempDir()
 	t.Setenv("TMPDIR", folder)
