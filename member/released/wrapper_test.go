@@ -49,6 +49,8 @@ func TestWrapperCommitsDuringABacklog(t *testing.T) {
 		w.start(member.Config{}, wrapped(w.saveEach(100*time.Millisecond)))
 		time.Sleep(10 * time.Second)
 		w.wantAtMost("lag", w.lag(), 920)
+		time.Sleep(2 * time.Second)
+		w.wantAtMost("lag 2 s later", w.lag(), 900)
 	})
 }
 
