@@ -76,6 +76,8 @@ var (
 	}
 	adviceObserveDeparture = "It is unknown whether the member leaves, or is evicted because it is slow or misses heartbeats. Observe the group for a minute or more while it happens (--for 2m)."
 
+	adviceCheckFenced = "If its log shows FENCED_INSTANCE_ID, two processes share the instance id and replace each other: give each its own (group.instance.id, kgo.InstanceID)."
+
 	adviceCheckDeparture = "Otherwise, check the member's logs from just before it went away."
 
 	adviceNothingForJob = "Nothing, if this is a job, a console consumer or an autoscaled instance that runs only occasionally. Otherwise: "
@@ -218,6 +220,8 @@ const (
 
 	adviceCatchUp = "Find the lagging partitions (groupctl group describe --partitions). If most of them lag, speed up the handler, or add members if each has several partitions and is at its capacity. If only one lags, look for slow records or a hot key."
 
+	adviceUseIdleMembers = "Adding members does not help while some own no partition. Check that they subscribe to the lagging topics, and use an assignor that balances across topics, such as cooperative-sticky, roundrobin or uniform (partition.assignment.strategy, group.remote.assignor, kgo.Balancers). The range assignor splits each topic separately, so small topics all go to the same members."
+
 	adviceConfirmGrowth = "Observe the group for longer (--for 1m): lag also grows between commits, in a burst and during a rebalance."
 
 	adviceFixWarmUp = "Fix or stop that member, and pause the deployment. Its log (--events) shows why its open function fails or does not return. The current owners keep consuming in the meantime, but the partitions may move to that member when they stop."
@@ -234,6 +238,10 @@ const (
 	adviceCreateTopic = "Correct the topic's name in the members' subscription, or create the topic."
 
 	adviceCheckAssignor = "Nothing, if the assignor leaves these partitions unassigned on purpose (assign.Partial). New partitions are assigned once the group leader refreshes its metadata, by default within five minutes. Otherwise check the leader's log (--events)."
+
+	adviceFixAssignment = "Check the group leader's assignor (groupctl group describe names the leader). A partition with several owners is processed more than once, and an owner that does not subscribe to the topic may never consume it. If the subscriptions differ, give all members the same topics. If a static member restarted with other topics, trigger a rebalance (groupctl group remove-member)."
+
+	adviceResetOffsets = "Find the partitions (groupctl group describe --partitions), and preview a reset of their offsets (groupctl group reset). Until then, members follow auto.offset.reset: they skip or repeat records, or with none, stop consuming. Offsets past the end come from another cluster, a recreated topic or an unclean election. Offsets before the start mean that records were deleted before the group consumed them."
 
 	adviceCheckPolling = "Check that the members still poll and acknowledge records. If a record takes long to process, observe the group for longer (--for 2m)."
 

@@ -34,6 +34,16 @@ const (
 	CheckTopics CheckKind = "topics"
 	// CheckOwners: every subscribed partition is assigned. A failure is [UnownedPartitions].
 	CheckOwners CheckKind = "owners"
+	// CheckAssignment: no partition has several owners, or an owner that does not subscribe to its
+	// topic. A failure is an [InvalidAssignment].
+	CheckAssignment CheckKind = "assignment"
+	// CheckMetadata: every member's metadata can be decoded. A failure is [UnreadableMetadata].
+	CheckMetadata CheckKind = "metadata"
+	// CheckOffsets: every committed offset is within the log. A failure is [OffsetsOutOfRange].
+	CheckOffsets CheckKind = "offsets"
+	// CheckHistory: the whole requested history was read. It cannot fail. If it is inconclusive, a
+	// [Fine] verdict is at most [Likely].
+	CheckHistory CheckKind = "history"
 	// CheckProgress: the group keeps up. A failure is [Stalled]. The analysis also derives this
 	// check from [Backlog] and [LagSample] observations.
 	CheckProgress CheckKind = "progress"
@@ -47,7 +57,8 @@ const (
 	CheckPassed CheckResult = "passed"
 	// CheckFailed: the condition does not hold.
 	CheckFailed CheckResult = "failed"
-	// CheckInconclusive: the condition could not be verified, so a [Fine] verdict is only [Possible].
+	// CheckInconclusive: the condition could not be verified, so a [Fine] verdict is only [Possible],
+	// except for [CheckHistory].
 	CheckInconclusive CheckResult = "inconclusive"
 )
 
@@ -57,6 +68,9 @@ var checkVerdicts = map[CheckKind]Verdict{
 	CheckLeaders:     {Cause: BrokerFault, Says: "The brokers cannot serve all of the group's partitions.", Do: adviceRestoreLeaders},
 	CheckTopics:      {Cause: MissingTopic, Says: "The group subscribes to a topic that does not exist.", Do: adviceCreateTopic},
 	CheckOwners:      {Cause: UnownedPartitions, Says: "Not every subscribed partition is assigned to a member.", Do: adviceCheckAssignor},
+	CheckAssignment:  {Cause: InvalidAssignment, Says: "The group's assignment is invalid.", Do: adviceFixAssignment},
+	CheckMetadata:    {Cause: UnreadableMetadata, Says: "A member's metadata or assignment cannot be decoded.", Do: adviceRepair.consumers},
+	CheckOffsets:     {Cause: OffsetsOutOfRange, Says: "The group has committed offsets outside the log.", Do: adviceResetOffsets},
 	CheckProgress:    {Cause: Stalled, Says: "Records are waiting, but the group does not advance.", Do: adviceCheckPolling},
 }
 
@@ -112,8 +126,8 @@ func (h *history) isExplainedByCheck(backlog Observation) bool {
 	})
 }
 
-// withChecks puts broker faults first, in place of the findings that they explain. Facts that may be
-// harmless go last. Any of them replaces the verdict [Fine].
+// withChecks puts broker faults first, in place of the findings that they explain. Other faults follow
+// those already found, and facts that may be harmless go last. Any of them replaces the verdict [Fine].
 func withChecks(h *history, ordinary *finding, all []*finding) []*finding {
 	coordinator := failedChecks(h, CheckCoordinator)
 	if len(coordinator) > 0 {
@@ -124,11 +138,19 @@ func withChecks(h *history, ordinary *finding, all []*finding) []*finding {
 	}
 	before := slices.Concat(coordinator, failedChecks(h, CheckLeaders))
 	after := slices.Concat(failedChecks(h, CheckOwners), unquotedWarnings(h, all))
-	if len(before)+len(after) == 0 {
+	faults := failedChecks(h, CheckAssignment, CheckOffsets)
+	if !slices.ContainsFunc(all, func(f *finding) bool { return f.Cause == UnreadableMetadata }) {
+		faults = append(faults, failedChecks(h, CheckMetadata)...)
+	}
+	if len(before)+len(faults)+len(after) == 0 {
 		return all
 	}
 	all = slices.DeleteFunc(all, func(f *finding) bool { return f.Cause == Fine })
-	return slices.Concat(before, all, after)
+	harmless := slices.IndexFunc(all, func(f *finding) bool { return !f.namesFault() && f.Cause != Empty })
+	if harmless < 0 {
+		harmless = len(all)
+	}
+	return slices.Concat(before, all[:harmless], faults, all[harmless:], after)
 }
 
 // replaceSymptoms removes the findings that a fault of the coordinator explains, and attributes their
@@ -154,12 +176,12 @@ func replaceSymptoms(h *history, fault, ordinary *finding, all []*finding) []*fi
 	return kept
 }
 
-// rebalancesOf returns the rebalances that a finding accounts for.
+// rebalancesOf returns the rebalances and restarts that a finding accounts for.
 func (h *history) rebalancesOf(f *finding) []*rebalance {
-	if f.Cause == Unexplained {
-		f = nil // it leaves its rebalances unclaimed
+	if f.Cause == Unexplained { // it leaves its rebalances unclaimed
+		return slices.DeleteFunc(slices.Clone(h.rebalances), func(r *rebalance) bool { return r.claimedBy != nil })
 	}
-	return slices.DeleteFunc(slices.Clone(h.rebalances), func(r *rebalance) bool { return r.claimedBy != f })
+	return slices.DeleteFunc(slices.Clone(h.changes), func(r *rebalance) bool { return r.claimedBy != f })
 }
 
 // isCoordinatorSymptom reports whether failing commits, heartbeats and rebalances can cause the finding.
@@ -183,8 +205,12 @@ func listChecks(h *history, f *finding) {
 		pass(o.Source, o.Check.Text)
 	}
 	inconclusive := h.checksWith(CheckInconclusive)
-	if len(inconclusive) > 0 {
-		f.Sure = Possible
+	for _, o := range inconclusive {
+		if o.Check.Kind == CheckHistory {
+			f.limitConfidence(Likely)
+		} else {
+			f.limitConfidence(Possible)
+		}
 	}
 	isLagIncomplete := slices.ContainsFunc(inconclusive, func(o Observation) bool { return o.Check.Kind == CheckProgress })
 	if f.keepsUp && !isLagIncomplete {

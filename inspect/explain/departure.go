@@ -22,11 +22,11 @@ const (
 	departureExpired
 	// departureEvicted: it did not rejoin within the rebalance timeout.
 	departureEvicted
-	// departureReplaced: a static member rejoined with a new ID in the same rebalance.
+	// departureReplaced: a static member rejoined with a new ID, in the same rebalance or without one.
 	departureReplaced
 )
 
-// departure is a member that was removed in a rebalance.
+// departure is a member that was removed in a rebalance, or replaced in place.
 type departure struct {
 	rebalance *rebalance
 	member    watch.Member
@@ -53,19 +53,24 @@ func (c departureClassifier) departures() []*departure {
 	var all []*departure
 	claimed := map[string]bool{} // member IDs already matched to a departure
 	arrivals := map[identity][]arrival{}
-	for i, r := range c.rebalances {
+	for i, r := range c.changes {
 		for _, m := range r.joined {
 			name := identityOf(m.MemberRef)
 			arrivals[name] = append(arrivals[name], arrival{i, m.ID})
 		}
 	}
 	began := map[string]*rebalance{} // latest join, by member ID
-	for i, r := range c.rebalances {
+	for i, r := range c.changes {
 		for _, m := range r.left {
 			d := &departure{rebalance: r, member: m, began: began[m.ID]}
 			sameName := arrivals[identityOf(m.MemberRef)]
-			c.findSuccessor(i, d, sameName, claimed)
-			if d.successor == nil {
+			if next, isReplaced := r.replaced()[m.ID]; isReplaced {
+				claimed[next.ID] = true
+				d.returned, d.next = r, next.ID
+			} else {
+				c.findSuccessor(i, d, sameName, claimed)
+			}
+			if d.next == "" {
 				c.findReturn(i, d, sameName, claimed)
 			}
 			c.classify(d)
@@ -78,7 +83,7 @@ func (c departureClassifier) departures() []*departure {
 	return all
 }
 
-// arrival is a member that joined in the rebalance with the given index.
+// arrival is a member that joined at the given index of history.changes.
 type arrival struct {
 	rebalance int
 	id        string
@@ -100,7 +105,7 @@ func (c departureClassifier) findSuccessor(i int, d *departure, sameName []arriv
 		if a.rebalance >= i {
 			return
 		}
-		if r := c.rebalances[a.rebalance]; !claimed[a.id] && c.rebalances[i].apart(r) <= within && r.memberBefore(m.ID) != nil && r.sameName(m) == 1 {
+		if r := c.changes[a.rebalance]; !claimed[a.id] && c.changes[i].apart(r) <= within && r.memberBefore(m.ID) != nil && r.sameName(m) == 1 {
 			claimed[a.id] = true
 			d.successor, d.next = r, a.id
 			return
@@ -117,7 +122,7 @@ func (c departureClassifier) findReturn(i int, d *departure, sameName []arrival,
 	for _, a := range sameName {
 		if a.rebalance >= i && !claimed[a.id] {
 			claimed[a.id] = true
-			d.returned, d.next = c.rebalances[a.rebalance], a.id
+			d.returned, d.next = c.changes[a.rebalance], a.id
 			return
 		}
 	}

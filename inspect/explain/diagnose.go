@@ -62,6 +62,7 @@ func findings(h *history, ordinary *finding) []*finding {
 		detectBetweenTypes(h, ordinary),
 		detectProtocols(h),
 		detectDuplicates(h),
+		detectAlternatingProcesses(loops),
 		detectSlowRejoins(h, departures),
 		detectRollingRestarts(h, departures, loops),
 		detectExpiredSessions(h, departures),

@@ -70,10 +70,62 @@ func detectDuplicates(h *history) []*finding {
 	text := strings.Join(sentences, "; ")
 	verdict.Says = upperFirst(text) + or
 	shares := func(m watch.Member) bool { return m.Instance != nil && instances[*m.Instance] }
-	for _, r := range h.rebalances {
+	for _, r := range h.changes {
 		if slices.ContainsFunc(r.joined, shares) || slices.ContainsFunc(r.left, shares) {
-			verdict.claim(r)
+			verdict.claim(r, r.triggered)
 		}
 	}
 	return []*finding{verdict}
+}
+
+// detectAlternatingProcesses finds the crash loops in which an instance ID passes back and forth
+// between clients or hosts. Each process is fenced by the other, and is restarted.
+func detectAlternatingProcesses(loops [][]*departure) []*finding {
+	var found []*finding
+	for _, loop := range loops {
+		restarts := slices.DeleteFunc(slices.Clone(loop), func(d *departure) bool { return !d.isStaticRestart() || d.rebalance.claimedBy != nil })
+		clientsAlternate := alternates(restarts, func(m watch.Member) string { return m.ClientID })
+		hostsAlternate := alternates(restarts, func(m watch.Member) string { return m.Host })
+		if !clientsAlternate && !hostsAlternate {
+			continue
+		}
+		verdict := newFinding(DuplicateInstance, Likely, adviceGiveOwnInstance)
+		members := map[string]watch.MemberRef{}
+		var at []time.Time
+		for _, d := range restarts {
+			r := d.rebalance
+			members[d.member.ID] = d.member.MemberRef
+			at = append(at, r.at)
+			verdict.addEvidence(r.at, r.source, fmt.Sprintf("%s replaced %s", describeProcess(*r.memberAfter(d.next)), describeProcess(d.member)))
+		}
+		for _, d := range loop {
+			verdict.claim(d.rebalance, d.returned, d.rebalance.triggered)
+		}
+		verdict.Members = sortedRefs(members)
+		verdict.Says = fmt.Sprintf("Two processes use the instance id %s, and replace each other, %s.", memberName(restarts[0].member.MemberRef), frequency(at))
+		found = append(found, verdict)
+	}
+	return found
+}
+
+// alternates reports whether the restarts change a property back to an earlier value at least twice.
+// Once could be a rollback.
+func alternates(restarts []*departure, property func(watch.Member) string) bool {
+	earlier := map[string]bool{}
+	returns := 0
+	for _, d := range restarts {
+		before := property(d.member)
+		after := property(*d.rebalance.memberAfter(d.next))
+		if after != before && earlier[after] {
+			returns++
+		}
+		earlier[before] = true
+	}
+	return returns >= 2
+}
+
+// describeProcess names a static member by its client ID and host.
+func describeProcess(m watch.Member) string {
+	m.Instance = nil
+	return describeClient(m.MemberRef)
 }

@@ -22,10 +22,20 @@ func newFinding(cause Cause, confidence Sureness, remedy string) *finding {
 // claim attributes rebalances to f, skipping nil and already claimed ones.
 func (f *finding) claim(rebalances ...*rebalance) {
 	for _, r := range rebalances {
-		if r != nil && r.claimedBy == nil {
-			r.claimedBy = f
+		if r == nil || r.claimedBy != nil {
+			continue
+		}
+		r.claimedBy = f
+		if !r.inPlace {
 			f.Explains++
 		}
+	}
+}
+
+// limitConfidence lowers the confidence to highest, unless it is already lower.
+func (f *finding) limitConfidence(highest Sureness) {
+	if f.Sure.rank() < highest.rank() {
+		f.Sure = highest
 	}
 }
 

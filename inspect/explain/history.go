@@ -121,6 +121,8 @@ func (obs *observations) endTime() time.Time {
 type history struct {
 	*observations
 	rebalances    []*rebalance
+	restarts      []*rebalance // of static members, without a rebalance
+	changes       []*rebalance // rebalances and restarts, in time order
 	allDepartures []*departure
 	founders      map[identity][]time.Time // when each client was an initial member of a new or recreated group
 	isReported    bool                     // member logs have generations or epochs

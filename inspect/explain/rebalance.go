@@ -10,7 +10,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// rebalance is a completed rebalance.
+// rebalance is a completed rebalance or, if inPlace is set, a change of members without one.
 type rebalance struct {
 	at     time.Time
 	source Source
@@ -42,6 +42,10 @@ type rebalance struct {
 	// partial means that only members with logs are known, and none of them
 	// joined or left.
 	partial bool
+	// inPlace means that static members only got new IDs. triggered is the rebalance
+	// that one of them then requested, or nil.
+	inPlace   bool
+	triggered *rebalance
 	// restarted is a static member that restarted just before, or nil.
 	restarted *watch.Member
 	// handedOver is a member that lost its partitions here and left soon after,
@@ -119,13 +123,17 @@ func (b rebalanceBuilder) build() {
 		}
 		b.rebalancesFromEvents(reported, from, to)
 		b.rebalancesFromEpochs(from, to)
+		b.restartsFromEvents(from, to)
 	}
 	b.annotateFromEvents(reported)
 	b.isReported = b.isReported || len(reported) > 0
-	for _, r := range b.rebalances {
+	b.changes = slices.Concat(b.restarts, b.rebalances)
+	slices.SortStableFunc(b.changes, func(x, y *rebalance) int { return x.at.Compare(y.at) })
+	for _, r := range b.changes {
 		r.joined, r.left = compare(r.before, r.after)
 		r.software = b.software
 	}
+	b.linkRestarts()
 	b.timeWarmUps()
 }
 
@@ -134,7 +142,6 @@ func (b rebalanceBuilder) build() {
 func (b rebalanceBuilder) rebalancesFromLog() {
 	var last *watch.Group
 	var lastAt time.Time
-	var back restart
 	for _, o := range b.all {
 		if o.Record == nil {
 			continue
@@ -162,10 +169,10 @@ func (b rebalanceBuilder) rebalancesFromLog() {
 			continue
 		}
 		if *before.Generation == record.Generation && replacedInPlace(*before, now) {
-			back.note(o.At, *before, now)
+			b.addRestart(o, *before, now)
 			continue
 		}
-		r := &rebalance{at: o.At, source: SourceLog, before: *before, after: now, beforeAt: beforeAt, restarted: back.before(o.At)}
+		r := &rebalance{at: o.At, source: SourceLog, before: *before, after: now, beforeAt: beforeAt}
 		r.unseen = int(max(0, record.Generation-*before.Generation-1))
 		r.assignTime = b.assignTimeOf(record, *before, now)
 		if n := len(b.rebalances); n > 0 {
@@ -259,19 +266,19 @@ func sameMembers(a, b watch.Group) bool {
 func (b rebalanceBuilder) rebalancesFromPolls() {
 	differ := watch.NewDiffer(watch.Config{})
 	var settled *watch.Group
-	var back restart
 	for i := range b.polls {
 		o := b.polls[i]
 		events := differ.Groups(watch.GroupsLook{At: o.At, Groups: []watch.Group{*o.Look}})
+		if settled != nil && b.showsOnlyRestarts(settled, o.Look) {
+			b.addRestart(o, *settled, *o.Look)
+			settled = o.Look
+			continue
+		}
 		for _, e := range events {
 			if e.Kind != watch.KindGeneration || settled == nil {
 				continue
 			}
-			if !b.waitedFor(o.Look) && replacedInPlace(*settled, *o.Look) {
-				back.note(o.At, *settled, *o.Look)
-				continue
-			}
-			r := &rebalance{at: o.At, source: SourcePoll, before: *settled, after: *o.Look, restarted: back.before(o.At)}
+			r := &rebalance{at: o.At, source: SourcePoll, before: *settled, after: *o.Look}
 			if e.Generation.Unseen != nil {
 				r.unseen = int(*e.Generation.Unseen)
 			}
@@ -293,6 +300,14 @@ func (b rebalanceBuilder) rebalancesFromPolls() {
 			settled = o.Look
 		}
 	}
+}
+
+// showsOnlyRestarts reports whether static members restarted between two polls, without a rebalance.
+// A KIP-848 group is not stable while a static member is away, but keeps its epoch.
+func (obs *observations) showsOnlyRestarts(settled, poll *watch.Group) bool {
+	sameEpoch := settled.Generation != nil && poll.Generation != nil && *settled.Generation == *poll.Generation
+	mayHaveRebalanced := obs.waitedFor(poll) && !sameEpoch
+	return poll.Settled() && !mayHaveRebalanced && replacedInPlace(*settled, *poll)
 }
 
 // waitedFor reports whether the group was unstable just before this poll.

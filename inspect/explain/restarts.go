@@ -30,7 +30,12 @@ const (
 func clientsIn(departures []*departure) [][]*departure {
 	var clients [][]*departure
 	client := map[string]int{} // member ID → index in clients
+	restarted := map[string]bool{}
 	for _, d := range departures {
+		if restarted[d.member.ID] {
+			continue // in member logs, the next generation shows the restart again
+		}
+		restarted[d.member.ID] = d.rebalance.inPlace
 		i, known := client[d.member.ID]
 		if !known {
 			i = len(clients)
@@ -64,14 +69,14 @@ func crashLoops(h *history, departures []*departure) [][]*departure {
 		if n := len(all); n > 0 && emptiedWithin(h, all[n-1].rebalance, crashedWithin) {
 			all = returned(all)
 		}
-		return len(all)-deployments < minRepeats || !isOften(len(all), meanGap(all))
+		return len(all)-deployments < minRepeats || !isOften(len(all), meanGap(all)) || isSoleMemberDeployed(all)
 	})
 }
 
 // emptiedWithin reports whether the history ends with an empty group, at most
 // the given time after r.
 func emptiedWithin(h *history, r *rebalance, within time.Duration) bool {
-	last := h.rebalances[len(h.rebalances)-1]
+	last := h.changes[len(h.changes)-1]
 	return len(last.after.Members) == 0 && last.at.Sub(r.at) <= within
 }
 
@@ -97,7 +102,7 @@ func isOften(n int, apart time.Duration) bool {
 // joined.
 func (d *departure) mayBeRestart() bool {
 	switch d.kind {
-	case departureUnknown, departureLeft:
+	case departureUnknown, departureLeft, departureReplaced:
 		return true
 	case departureExpired:
 		return d.successor != nil || d.confidence == Possible
@@ -250,23 +255,9 @@ func crashLoop(h *history, all []*departure) *finding {
 	for _, d := range all {
 		members[d.member.ID] = d.member.MemberRef
 		at = append(at, d.rebalance.at)
-		lived := ""
-		if d.began != nil {
-			lived = fmt.Sprintf(", %s after it had joined", about.Duration(d.rebalance.at.Sub(d.began.at)))
-		}
-		back := ""
-		if d.returned != nil {
-			back = "; it was back at once"
-			if away := d.returned.at.Sub(d.rebalance.at); away > 0 {
-				back = fmt.Sprintf("; it was back %s later", about.Duration(away))
-			}
-			if d.returned != d.rebalance && d.returned.after.Generation != nil {
-				back += ", in " + generationOf(d.returned)
-			}
-		}
-		verdict.addEvidence(d.rebalance.at, d.rebalance.source, fmt.Sprintf("%s: %s went away%s%s", generationOf(d.rebalance), memberName(d.member.MemberRef), lived, back))
+		verdict.addEvidence(d.rebalance.at, d.rebalance.source, describeAbsence(d))
 		verdict.Evidence = append(verdict.Evidence, d.evidence...)
-		verdict.claim(d.began, d.rebalance, d.returned)
+		verdict.claim(d.began, d.rebalance, d.returned, d.rebalance.triggered)
 	}
 	verdict.Members = sortedRefs(members)
 	leaves := "leaves the group and comes back"
@@ -274,6 +265,14 @@ func crashLoop(h *history, all []*departure) *finding {
 		verdict.Sure = Likely
 		leaves = "goes away and comes back"
 		verdict.Do += " " + adviceObserveDeparture
+	}
+	if slices.ContainsFunc(all, (*departure).isStaticRestart) {
+		verdict.Sure = Likely
+		leaves = "restarts"
+		if all[0].member.Classic == nil { // KIP-848 rejects a second process instead
+			leaves = "restarts, or is replaced by a process with the same instance id"
+			verdict.Do += " " + adviceCheckFenced
+		}
 	}
 	verdict.Says = fmt.Sprintf("%s %s, %s.", upperFirst(describeClient(all[0].member.MemberRef)), leaves, frequency(at))
 	if !slices.ContainsFunc(all, func(d *departure) bool {
@@ -287,6 +286,28 @@ func crashLoop(h *history, all []*departure) *finding {
 		verdict.Do = adviceNothingForJob + lowerFirst(verdict.Do)
 	}
 	return verdict
+}
+
+// describeAbsence describes one departure of a crash loop, and the client's return.
+func describeAbsence(d *departure) string {
+	lived := ""
+	if d.began != nil {
+		lived = fmt.Sprintf(", %s after it had joined", about.Duration(d.rebalance.at.Sub(d.began.at)))
+	}
+	if d.rebalance.inPlace {
+		return describeRestart(d) + lived
+	}
+	back := ""
+	if d.returned != nil {
+		back = "; it was back at once"
+		if away := d.returned.at.Sub(d.rebalance.at); away > 0 {
+			back = fmt.Sprintf("; it was back %s later", about.Duration(away))
+		}
+		if d.returned != d.rebalance && d.returned.after.Generation != nil {
+			back += ", in " + generationOf(d.returned)
+		}
+	}
+	return fmt.Sprintf("%s: %s went away%s%s", generationOf(d.rebalance), memberName(d.member.MemberRef), lived, back)
 }
 
 // mostStayedAway reports whether most returns took longer than a restart after

@@ -10,7 +10,8 @@ import (
 type Cause string
 
 const (
-	// LeavesRepeatedly: a client leaves the group and comes back at least three times.
+	// LeavesRepeatedly: a client leaves the group and comes back at least three times. The restart of
+	// a static member counts, even without a rebalance.
 	LeavesRepeatedly Cause = "leaves-repeatedly"
 	// SlowToRejoin: the group waits a long time for members to rejoin.
 	SlowToRejoin Cause = "slow-to-rejoin"
@@ -61,6 +62,11 @@ const (
 	// UnownedPartitions: a stable group leaves subscribed partitions unassigned, which a partial
 	// assignor does on purpose.
 	UnownedPartitions Cause = "unowned-partitions"
+	// InvalidAssignment: a partition has several owners, or an owner that does not subscribe to its
+	// topic, or the members of an election received different results.
+	InvalidAssignment Cause = "invalid-assignment"
+	// OffsetsOutOfRange: a committed offset is past the end of the log, or before its start.
+	OffsetsOutOfRange Cause = "offsets-out-of-range"
 	// LoggedWarnings: members recently logged warnings that no other verdict quotes.
 	LoggedWarnings Cause = "logged-warnings"
 	// Unexplained: rebalances without a known cause.

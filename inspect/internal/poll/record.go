@@ -1,6 +1,7 @@
 package poll
 
 import (
+	"slices"
 	"time"
 
 	"github.com/groupkit/groupkit/inspect/explain"
@@ -52,18 +53,22 @@ func MembersBefore(entries []offsetslog.Entry, now *watch.Group) map[string]watc
 }
 
 // Generations returns one observation per classic generation or group epoch, with the members at
-// that time. members is the membership before the first entry; if it is nil, epochs are omitted.
+// that time. The restart of a static member repeats the generation or epoch.
+//
+// members is the membership before the first entry; if it is nil, epochs are omitted.
 func Generations(entries []offsetslog.Entry, members map[string]watch.Member) []explain.Observation {
 	var all []explain.Observation
 	complete := members != nil
 	if !complete {
 		members = map[string]watch.Member{}
 	}
-	var epoch *watch.GroupRecord // the latest epoch, whose targets may still follow
+	var epoch *watch.GroupRecord         // the latest epoch, whose targets may still follow
+	removed := map[string]watch.Member{} // static members removed during that epoch, by instance ID
 	add := func(at time.Time, record watch.GroupRecord) {
 		record.Written = at
 		all = append(all, explain.Observation{At: at, Source: explain.SourceLog, Record: &record})
 		epoch = &record
+		clear(removed)
 	}
 	for _, e := range entries {
 		switch {
@@ -72,12 +77,22 @@ func Generations(entries []offsetslog.Entry, members map[string]watch.Member) []
 			add(e.Timestamp, watchedRecord(e))
 			epoch = nil // classic groups have no epochs
 		case e.Kind == offsetslog.KindMember && e.Deleted && e.Member != nil:
+			if m := members[*e.Member]; m.Instance != nil {
+				removed[*m.Instance] = m
+			}
 			delete(members, *e.Member)
 		case e.Kind == offsetslog.KindMember && e.Details != nil:
 			m := loggedMember(*e.Details, "")
 			classic := e.Details.Classic
 			m.Classic, m.Assigned = &classic, members[m.ID].Assigned
 			members[m.ID] = m
+			if m.Instance == nil || epoch == nil {
+				continue
+			}
+			if previous, restarted := removed[*m.Instance]; restarted {
+				add(e.Timestamp, afterRestart(epoch, previous, m.ID))
+			}
+			setClient(epoch, m.MemberRef) // a restarted member's first record has the former client
 		case e.Kind == offsetslog.KindTarget && e.Member != nil && e.Assignment != nil:
 			if m, known := members[*e.Member]; known {
 				m.Assigned = e.Assignment.Assigned
@@ -101,6 +116,27 @@ func Generations(entries []offsetslog.Entry, members map[string]watch.Member) []
 		}
 	}
 	return all
+}
+
+// afterRestart returns a copy of epoch in which a static member has a new ID. It first adds the member
+// to epoch if compaction has removed the record with which it joined.
+func afterRestart(epoch *watch.GroupRecord, previous watch.Member, id string) watch.GroupRecord {
+	i := slices.IndexFunc(epoch.Members, func(m watch.Member) bool { return m.ID == previous.ID })
+	if i < 0 {
+		i = len(epoch.Members)
+		epoch.Members = append(epoch.Members, previous)
+	}
+	record := watch.GroupRecord{Generation: epoch.Generation, Members: slices.Clone(epoch.Members)}
+	record.Members[i].ID = id
+	return record
+}
+
+func setClient(record *watch.GroupRecord, ref watch.MemberRef) {
+	for i := range record.Members {
+		if record.Members[i].ID == ref.ID {
+			record.Members[i].MemberRef = ref
+		}
+	}
 }
 
 func setMember(record *watch.GroupRecord, m watch.Member) {

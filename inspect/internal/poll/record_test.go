@@ -1,6 +1,8 @@
 package poll
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -28,6 +30,26 @@ func TestTargetsBelongToTheNewestEpoch(t *testing.T) {
 		}
 		if got := all[1].Record.Members[0].Assigned; len(got) != 1 {
 			t.Errorf("delay %v: epoch 2 has assignment %v, want one topic", delay, got)
+		}
+	}
+}
+
+// Kafka deletes the member, copies it under the new ID, and then updates the copy.
+func TestStaticRestartRepeatsTheEpoch(t *testing.T) {
+	joined := func(id, client string) offsetslog.Entry {
+		return offsetslog.Entry{Kind: offsetslog.KindMember, Member: &id, Details: &offsetslog.Member{ID: id, Instance: new("worker"), ClientID: client}}
+	}
+	epoch := offsetslog.Entry{Kind: offsetslog.KindEpoch, Epoch: new(int32(7))}
+	deleted := offsetslog.Entry{Kind: offsetslog.KindMember, Member: new("old"), Deleted: true}
+	for name, start := range map[string][]offsetslog.Entry{"complete": {joined("old", "a"), epoch}, "compacted": {epoch, joined("old", "a")}} {
+		var got []string
+		for _, o := range Generations(append(start, deleted, joined("new", "a"), joined("new", "b")), map[string]watch.Member{}) {
+			for _, m := range o.Record.Members {
+				got = append(got, fmt.Sprintf("%d %s %s", o.Record.Generation, m.ID, m.ClientID))
+			}
+		}
+		if want := []string{"7 old a", "7 new b"}; !slices.Equal(got, want) {
+			t.Errorf("%s: got %q, want %q", name, got, want)
 		}
 	}
 }

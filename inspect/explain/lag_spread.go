@@ -1,0 +1,79 @@
+package explain
+
+import (
+	"fmt"
+
+	"github.com/groupkit/groupkit/inspect/watch"
+)
+
+// lagSpread says how the lag and the partitions are spread over the members at the last poll. It is
+// the zero value while the group rebalances.
+type lagSpread struct {
+	members, idle int // idle members own no partition
+	partitions    int
+	lag           int64
+	// holder is the member with the most lag, or nil if that is unknown.
+	holder    *watch.Member
+	holderLag int64
+}
+
+func lagSpreadOf(h *history) lagSpread {
+	if len(h.polls) == 0 {
+		return lagSpread{}
+	}
+	group := h.polls[len(h.polls)-1].Look
+	if !group.Settled() {
+		return lagSpread{}
+	}
+	s := lagSpread{members: len(group.Members), partitions: countAssigned(*group)}
+	lags := map[string]int64{}
+	for _, o := range h.backlogs {
+		if b := o.Backlog; b.Owner != nil && !h.isExplainedByCheck(o) {
+			lags[b.Owner.ID] += b.Lag
+			s.lag += b.Lag
+		}
+	}
+	for _, m := range group.Members {
+		if m.Assigned != nil && countPartitions(m.Assigned) == 0 {
+			s.idle++
+		}
+		if lags[m.ID] > s.holderLag {
+			s.holder, s.holderLag = &m, lags[m.ID]
+		}
+	}
+	return s
+}
+
+// describe adds the holder of the lag and the idle members to a verdict.
+func (s lagSpread) describe(verdict *finding) {
+	if s.holder != nil {
+		percent := 100 * float64(s.holderLag) / float64(s.lag)
+		verdict.Says += fmt.Sprintf(" %s holds %.0f%% of the lag, and owns %d of %s.",
+			memberName(s.holder.MemberRef), percent, countPartitions(s.holder.Assigned), countNoun(s.partitions, "partition"))
+	}
+	if s.idle > 0 {
+		verdict.Says += fmt.Sprintf(" %d of %s %s no partition.", s.idle, countNoun(s.members, "member"), plural(s.idle, "owns", "own"))
+	}
+}
+
+// describeIfIdle is like describe, but adds nothing if every member owns a partition.
+func (s lagSpread) describeIfIdle(verdict *finding) {
+	if s.idle > 0 {
+		s.describe(verdict)
+	}
+}
+
+// adviseOr returns the advice for a group with idle members, or else addMembers.
+func (s lagSpread) adviseOr(addMembers string) string {
+	canMoveLag := s.partitions > s.members-s.idle
+	if s.holder != nil {
+		canMoveLag = countPartitions(s.holder.Assigned) > 1
+	}
+	switch {
+	case s.idle == 0:
+		return addMembers
+	case canMoveLag:
+		return adviceUseIdleMembers
+	}
+	return adviceSplitPartition
+}
