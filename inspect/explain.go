@@ -1,18 +1,11 @@
 package inspect
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
-	"slices"
-	"sync"
 	"time"
 
 	"github.com/groupkit/groupkit/inspect/explain"
-	"github.com/groupkit/groupkit/inspect/internal/poll"
 	"github.com/groupkit/groupkit/inspect/problem"
-	"github.com/groupkit/groupkit/inspect/watch"
 )
 
 // Explaining configures [Inspector.Explain]. The zero value is ready to use.
@@ -72,6 +65,10 @@ const (
 // [Inspector.Partitions] does, and contacts their leaders. A fault there is the first verdict, and
 // adds nothing to Errors. Detecting too few in-sync replicas requires DESCRIBE_CONFIGS on the topic.
 //
+// The verdict is not [explain.Fine] if one of these calls reports a fault of the group, such as
+// [CodeCommittedBeyondEnd], or if a partition of a stable group does not have exactly one owner that
+// subscribes to its topic. Fine is not [explain.Certain] if part of the history could not be read.
+//
 // A stall is [explain.Likely] only if offsets or a member's log confirm it, because a record's
 // timestamp may not be its arrival time. If the local clock, the coordinator's clock and the
 // timestamps of new records visibly disagree, Explain corrects for that and warns with [CodeClockSkew].
@@ -98,222 +95,13 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 	if how.Since <= 0 {
 		how.Since = defaultLookback
 	}
-	began := time.Now()
-	recording, stop := context.WithCancel(ctx)
-	defer stop()
-	go func() {
-		select {
-		case <-how.Stop:
-			stop()
-		case <-recording.Done():
-		}
-	}()
-	topic, clusterID, err := in.cluster.OffsetsTopic(recording)
+	facts, err := in.gatherFacts(ctx, group, how)
 	if err != nil {
 		return answer.fail(problem.UnreachableCluster(in.client, err))
 	}
-	answer.ClusterID = clusterID
-	recorder := &poll.Recorder{Source: in.source(), Group: group}
-	samples := in.record(recording, recorder, how)
-	interrupted := false
-	if recorder.Problem != nil {
-		answer.missing(*recorder.Problem)
-	}
-	answer.warn(recorder.Warnings()...)
-	period := explain.Span{From: began.Add(-how.Since), To: recorder.End()}
-	seen := append([]explain.Span{}, recorder.Covered...) // never nil, which would mean full coverage
-	var lagging *Group
-	var lagUnknown string
-	var clocks clocks
-	var checks []explain.Check
-	var checking sync.WaitGroup
-	checker := &brokerChecker{in: in, recorder: recorder, offsets: topic, samples: samples}
-	checking.Go(func() { checks = checker.run(ctx, !how.NoLag) })
-	if !how.NoLag && recorder.Last != nil && ctx.Err() == nil {
-		lagging, lagUnknown = in.lagOf(ctx, group) // before the log, which then has every commit up to the lag
-	}
-	if lagging != nil {
-		samples.add(lagging)
-		clocks.producers = in.producerClocks(ctx, samples)
-	}
-	commits := newCommitHistory()
-	var observed []explain.Observation
-	var loggedFrom time.Time
-	if !how.NoLog && (!topic.Absent || recorder.Last != nil) { // some services hide the topic
-		var problems []Problem
-		observed, loggedFrom, problems = in.logged(ctx, group, period.From, recorder.Last, commits)
-		interrupted = errors.Is(ctx.Err(), context.Canceled)
-		if interrupted {
-			answer.missing(Problem{
-				Code: CodeRequestFailed, Target: group, Cause: ctx.Err(),
-				Message: "interrupted before the log was fully read, so the group's history is incomplete; run it again and let it finish",
-			})
-		} else {
-			answer.warn(problems...)
-		}
-	}
-	checking.Wait()
-	clocks.compareWithLog(recorder.Seen, observed, commits.written, time.Now())
-	answer.warn(clocks.warnings(group)...)
-	// From here on, all times are by the coordinator's clock.
-	skew := clocks.coordinator
-	began, period.To = began.Add(skew), period.To.Add(skew)
-	for i := range recorder.Seen {
-		recorder.Seen[i].At = recorder.Seen[i].At.Add(skew)
-	}
-	for i := range samples {
-		samples[i].at = samples[i].at.Add(skew)
-	}
-	for i, span := range seen {
-		seen[i] = explain.Span{From: span.From.Add(skew), To: span.To.Add(skew)}
-	}
-	if period.From.After(began) { // the local clock is ahead by more than Since
-		period.From = began
-	} else if !loggedFrom.IsZero() {
-		seen = append(seen, explain.Span{From: loggedFrom, To: period.To})
-	}
-	observed = slices.Concat(recorder.Seen, observed)
-	if lagging != nil {
-		commits.from = cmp.Or(commits.from, began)
-		for _, o := range recorder.Seen {
-			if c := o.Commit; c != nil {
-				commits.addPolled(o.At, c)
-			}
-		}
-		stallAfter := cmp.Or(max(how.Limits.StallAfter, 0), watch.DefaultStallAfter)
-		backlogs, unclear := in.backlogs(ctx, lagging, observed, backlogTimer{
-			now: period.To, commits: commits, samples: samples, clocks: clocks, stallAfter: stallAfter,
-		})
-		lagUnknown = cmp.Or(lagUnknown, postdatedRetries(lagging))
-		checks = slices.Concat(checks, checkOwners(lagging, recorder.Last), checkShareProgress(lagging, samples, stallAfter))
-		if len(unclear) > 0 {
-			checks = append(checks, inconclusiveCheck(explain.CheckProgress, unclearProgress(unclear)))
-		}
-		observed = slices.Concat(observed, backlogs, samples.totals(lagging, unconsumable(checks)), loadsOf(lagging, period.To))
-	}
-	if lagUnknown != "" {
-		checks = append(checks, inconclusiveCheck(explain.CheckProgress, lagUnknown))
-	}
-	if interrupted {
-		checks = append(checks, inconclusiveCheck(explain.CheckProgress, "the history in __consumer_offsets: reading was interrupted"))
-	}
-	for _, check := range checks {
-		observed = append(observed, explain.Observation{At: period.To, Source: explain.SourcePoll, Check: &check})
-	}
-	if how.Said != nil {
-		since := began.Add(-how.Since)
-		said, err := how.Said(ctx, since)
-		if err != nil {
-			answer.missing(Problem{Code: CodeRequestFailed, Target: group, Message: fmt.Sprintf("cannot read the member events: %v", err), Cause: err})
-		}
-		observed = append(observed, slices.DeleteFunc(said, func(o explain.Observation) bool { return o.At.Before(since) })...)
-	}
-	if recorder.Absent && len(recorder.Seen) == 1 {
-		answer.missing(Problem{
-			Code: CodeGroupNotFound, Target: group,
-			Message: fmt.Sprintf("the group %q does not exist on this cluster; check its name, and that a member has joined it or committed an offset", group),
-		})
-	}
-	if how.Timeline {
-		answer.Data = explain.Replay(group, observed, how.Limits, explain.Period{Span: period, Seen: seen})
-	} else {
-		answer.Data = explain.Diagnose(group, observed, how.Limits)
-	}
-	answer.Data.Unknown = append(answer.Data.Unknown, checker.skipped...)
+	answer.ClusterID = facts.clusterID
+	answer.Data = facts.diagnose()
+	answer.missing(facts.errors()...)
+	answer.warn(facts.warnings()...)
 	return answer, nil
-}
-
-// explainedEntries bounds the rebalance entries read, and separately the commits. A KIP-848 group
-// writes one entry per member and epoch.
-const explainedEntries = 50_000
-
-// logged reads the group's history since the given time, plus the preceding generation. now is the
-// current description of the group, or nil. from is the start of the period whose rebalances were
-// all read, or zero if there is none. It also adds the commits to commits.
-func (in *Inspector) logged(ctx context.Context, group string, since time.Time, now *watch.Group, commits *commitHistory) (all []explain.Observation, from time.Time, problems []Problem) {
-	const notKnown = " is missing or incomplete: "
-	causes := map[string]int{} // index in problems, by message
-	warn := func(p Problem) {
-		p.Target = group
-		if !slices.ContainsFunc(problems, func(known Problem) bool { return known.Message == p.Message }) {
-			problems = append(problems, p)
-		}
-	}
-	read := func(what string, within LogRange) (entries []LogEntry, complete bool) {
-		within.Limit = explainedEntries
-		answer, _ := in.OffsetsLog(ctx, group, within) // the error is also in Errors
-		h, reported := answer.Data, false
-		reaches := h != nil && len(h.Entries) > 0 && h.Entries[0].Timestamp.Before(since)
-		for _, p := range append(answer.Errors, answer.Warnings...) {
-			if p.Code == CodeStateTopicResized && h != nil { // the log was still read
-				warn(p)
-				continue
-			}
-			reported = reported || p.Code == CodeLogTruncated
-			if reported && reaches {
-				continue
-			}
-			if i, known := causes[p.Message]; known {
-				problems[i].Message = "the group's rebalance and commit history" + notKnown + p.Message
-				continue
-			}
-			causes[p.Message] = len(problems)
-			p.Message = what + notKnown + p.Message
-			warn(p)
-		}
-		if h == nil {
-			return nil, false
-		}
-		if cut := !h.Complete && len(h.Entries) >= within.Limit; cut && !reported && !reaches {
-			warn(Problem{
-				Code:    CodeLogTruncated,
-				Message: fmt.Sprintf("%s before %s is missing: only the latest %d log entries are read", what, h.Entries[0].Timestamp.UTC().Format(time.DateTime+"Z"), within.Limit),
-			})
-		}
-		return h.Entries, h.Complete
-	}
-	entries, complete := read("the group's rebalance history", LogRange{Kinds: []LogKind{LogGeneration, LogEpoch, LogMember, LogTarget}})
-	switch {
-	case len(entries) == 0: // some servers store groups elsewhere
-	case complete || entries[0].Timestamp.Before(since):
-		from = since
-	default:
-		from = entries[0].Timestamp
-	}
-	members := map[string]watch.Member{}
-	if !complete {
-		members = poll.MembersBefore(entries, now)
-		if members == nil && slices.ContainsFunc(entries, func(e LogEntry) bool { return e.Kind == LogEpoch && e.Epoch != nil }) {
-			from = time.Time{}
-			warn(Problem{
-				Code:    CodeLogTruncated,
-				Message: "the group's epochs in the log are ignored: its membership is unknown, because the log was not read back to the group's creation and the coordinator does not describe the group",
-			})
-		}
-	}
-	all = poll.Generations(entries, members)
-	first := 0
-	for i, o := range all {
-		if o.At.Before(since) {
-			first = i
-		}
-	}
-	all = slices.Clone(all[min(first, len(all)):])
-	entries, complete = read("the group's commit history", LogRange{Since: since, Kinds: []LogKind{LogCommit}})
-	switch {
-	case complete && (len(entries) > 0 || !from.IsZero()):
-		commits.from = since
-	case len(entries) > 0:
-		commits.from = entries[0].Timestamp
-	}
-	commits.addLogged(entries)
-	for _, entry := range entries {
-		if c := entry.Commit; c != nil && c.Offset != nil {
-			all = append(all, explain.Observation{
-				At: entry.Timestamp, Source: explain.SourceLog,
-				Commit: &explain.Commit{Topic: c.Topic, Partition: c.Partition, Offset: *c.Offset},
-			})
-		}
-	}
-	return all, from, problems
 }

@@ -1,17 +1,14 @@
 package inspect
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/groupkit/groupkit/inspect/explain"
-	"github.com/groupkit/groupkit/inspect/internal/poll"
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/problem"
@@ -65,145 +62,136 @@ func namePartitions(partitions []rpc.PartitionID) string {
 	return problem.FewOf(names)
 }
 
-// brokerChecker checks the brokers that a group depends on, after the recorder has polled it.
-type brokerChecker struct {
-	in       *Inspector
-	recorder *poll.Recorder
-	offsets  *rpc.OffsetsTopic
-	samples  lagSamples
-
-	// skipped lists the checks that need optional permissions, and so do not lower the confidence. run sets it.
-	skipped []string
-}
-
-// run checks the coordinator, and optionally the group's topics. The checks run concurrently,
-// because a hung broker uses up the time of each.
-func (c *brokerChecker) run(ctx context.Context, withTopics bool) []explain.Check {
-	ctx, cancel := rpc.Step(ctx, rpc.Most)
-	defer cancel()
-	var topics []explain.Check
-	var checking sync.WaitGroup
-	if withTopics {
-		checking.Go(func() { topics = c.topics(ctx) })
-	}
-	coordinator := c.coordinator(ctx)
-	checking.Wait()
-	return append([]explain.Check{coordinator}, topics...)
-}
-
-// inspector returns a copy of the Inspector with or without [CheckLiveness].
-func (c *brokerChecker) inspector(checkLiveness bool) *Inspector {
-	in := *c.in
-	in.checkLiveness = checkLiveness
-	return &in
-}
-
-func (c *brokerChecker) coordinator(ctx context.Context) explain.Check {
+// checkCoordinator checks that the coordinator responds and can write.
+func (f *groupFacts) checkCoordinator() []explain.Check {
 	const kind = explain.CheckCoordinator
-	pollFailure := c.recorder.Problem
-	if c.recorder.Last == nil { // a service that describes the group only conceals the topic
-		required := c.in.cluster.RequiredBrokers(ctx, c.offsets)
-		if required > len(c.offsets.Brokers) {
-			return failedCheck(kind, explain.Certain, c.offsets.WhyNotCreated(required))
-		}
+	found := f.brokers.coordinator
+	if faults := faultChecks(kind, found.Errors, found.Warnings); len(faults) > 0 {
+		return faults
 	}
-	var found Answer[[]Coordinator]
-	if !c.offsets.MayBeAbsent() { // otherwise the lookup cannot show the replicas
-		found, _ = c.inspector(pollFailure != nil).Coordinators(ctx, c.recorder.Group) // the error is also in Errors
-	}
-	for _, p := range found.Errors {
-		switch p.Code {
-		case CodeNoLeader, CodeUnderMinISR:
-			return failedCheck(kind, explain.Certain, p.Message)
-		case CodeNotResponding:
-			return failedCheck(kind, explain.Likely, p.Message) // the members may still reach it
-		}
-	}
+	pollFailure := f.recorder.Problem
+	check := passedCheck(kind, "the coordinator responds")
 	switch {
+	case f.brokers.whyNoOffsetsTopic != "":
+		check = failedCheck(kind, explain.Certain, f.brokers.whyNoOffsetsTopic)
 	case pollFailure != nil && errors.Is(pollFailure.Cause, kerr.CoordinatorNotAvailable):
-		return failedCheck(kind, explain.Likely, pollFailure.Message)
+		check = failedCheck(kind, explain.Likely, pollFailure.Message)
 	case pollFailure != nil:
-		return inconclusiveCheck(kind, "whether the coordinator is available: "+pollFailure.Message)
-	case len(found.Data) > 0 && found.Data[0].UnderMinISR != nil:
-		return passedCheck(kind, "the coordinator responds, and has enough in-sync replicas")
+		check = inconclusiveCheck(kind, "whether the coordinator is available: "+pollFailure.Message)
+	case f.brokers.hasCoordinatorMinISR():
+		check.Text += ", and has enough in-sync replicas"
 	case len(found.Errors) > 0:
-		return inconclusiveCheck(kind, "whether the coordinator can write: "+found.Errors[0].Message)
+		check = inconclusiveCheck(kind, "whether the coordinator can write: "+found.Errors[0].Message)
 	}
-	if c.recorder.Last != nil {
-		c.skipped = append(c.skipped, "whether the coordinator has enough in-sync replicas: that requires DESCRIBE and DESCRIBE_CONFIGS on "+rpc.OffsetsTopicName)
-	}
-	return passedCheck(kind, "the coordinator responds")
+	return []explain.Check{check}
 }
 
-// topics checks that the group's topics exist and have leaders. An empty or rebalancing group
-// reports no subscriptions, so the topics of its commits stand in for them.
-func (c *brokerChecker) topics(ctx context.Context) []explain.Check {
-	topics := consumedTopics(c.recorder.Last)
-	isSubscribed := len(topics) > 0
-	if !isSubscribed {
-		topics = c.recorder.CommittedTopics()
-	}
-	if len(topics) == 0 {
+func (b *brokerFacts) hasCoordinatorMinISR() bool {
+	return len(b.coordinator.Data) > 0 && b.coordinator.Data[0].UnderMinISR != nil
+}
+
+// checkTopics checks that the group's topics exist and have leaders.
+func (f *groupFacts) checkTopics() []explain.Check {
+	if len(f.brokers.topics) == 0 {
 		return nil
 	}
-	// Its own liveness check would include the controller, which consumers do not need.
-	found, _ := c.inspector(false).Partitions(ctx, topics...) // the error is also in Errors
-	checks := c.leaderFaults(ctx, found.Data)
-	unreadable := slices.IndexFunc(found.Errors, func(p Problem) bool { return p.Code != CodeTopicNotFound })
-	if unreadable >= 0 {
-		checks = append(checks, inconclusiveCheck(explain.CheckLeaders, "whether every topic exists and has leaders: "+found.Errors[unreadable].Message))
+	found := f.brokers.partitions
+	checks := f.brokers.leaderFaults()
+	if limits := ofClass(classLimit, found.Errors); len(limits) > 0 {
+		checks = append(checks, inconclusiveCheck(explain.CheckLeaders, "whether every topic exists and has leaders: "+limits[0].Message))
 	}
 	if len(checks) == 0 {
 		checks = append(checks, passedCheck(explain.CheckLeaders, "every partition has a leader that responds"))
 	}
-	if !isSubscribed {
-		return checks
-	}
-	for _, p := range found.Errors {
-		if p.Code == CodeTopicNotFound {
-			checks = append(checks, failedCheck(explain.CheckTopics, explain.Certain, p.Message))
-		}
-	}
+	checks = append(checks, faultChecks(explain.CheckLeaders, found.Errors, found.Warnings)...)
 	if len(found.Errors) == 0 {
 		checks = append(checks, passedCheck(explain.CheckTopics, "every subscribed topic exists"))
+	}
+	if len(consumedTopics(f.recorder.Last)) == 0 { // the topics are those of its commits, and need not exist
+		return slices.DeleteFunc(checks, func(c explain.Check) bool { return c.Kind == explain.CheckTopics })
 	}
 	return checks
 }
 
 // leaderFaults returns a check for each way in which the brokers fail to serve the partitions.
-func (c *brokerChecker) leaderFaults(ctx context.Context, rows []Partition) []explain.Check {
+func (b *brokerFacts) leaderFaults() []explain.Check {
 	const kind = explain.CheckLeaders
 	var offline, underMinISR []rpc.PartitionID
-	byLeader := map[int32][]rpc.PartitionID{}
-	for _, row := range rows {
-		if row.Offline {
+	for _, row := range b.partitions.Data {
+		switch {
+		case row.Offline:
 			offline = append(offline, row.id())
-			continue
-		}
-		byLeader[*row.Leader] = append(byLeader[*row.Leader], row.id())
-		if row.UnderMinISR != nil && *row.UnderMinISR {
+		case row.UnderMinISR != nil && *row.UnderMinISR:
 			underMinISR = append(underMinISR, row.id())
 		}
 	}
 	var checks []explain.Check
 	if len(offline) > 0 {
-		checks = append(checks, failedPartitions(kind, explain.Certain, "there is no leader for", offline))
+		checks = append(checks, failedPartitions(kind, codeMeanings[CodeNoLeader].confidence, "there is no leader for", offline))
 	}
 	if len(underMinISR) > 0 { // earlier records stay readable, so this explains no backlog
 		text := "there are fewer in-sync replicas than min.insync.replicas requires, so writes with acks=all fail, in " + namePartitions(underMinISR)
-		checks = append(checks, failedCheck(kind, explain.Certain, text))
+		checks = append(checks, failedCheck(kind, codeMeanings[CodeUnderMinISR].confidence, text))
 	}
-	// A leader that returned an offset for the last sample is alive, even if it is too slow for this check.
-	unconfirmed := slices.DeleteFunc(leadersOf(rows), func(broker int32) bool { return slices.ContainsFunc(byLeader[broker], c.samples.lastHas) })
-	_, unresponsive := c.inspector(true).unresponsive(ctx, unconfirmed, "a partition leader")
-	if len(unresponsive) > 0 && ctx.Err() != nil {
-		return append(checks, inconclusiveCheck(kind, "whether the partition leaders respond: "+ctx.Err().Error()))
+	if len(b.unresponsive) > 0 && b.livenessErr != nil {
+		return append(checks, inconclusiveCheck(kind, "whether the partition leaders respond: "+b.livenessErr.Error()))
 	}
-	for _, broker := range wire.SortedKeys(unresponsive) {
-		text := fmt.Sprintf("broker %d does not respond to this client (%v), but is listed as the leader of", broker, unresponsive[broker])
-		checks = append(checks, failedPartitions(kind, explain.Likely, text, byLeader[broker]))
+	byLeader := partitionsByLeader(b.partitions.Data)
+	for _, broker := range wire.SortedKeys(b.unresponsive) {
+		text := fmt.Sprintf("broker %d does not respond to this client (%v), but is listed as the leader of", broker, b.unresponsive[broker])
+		checks = append(checks, failedPartitions(kind, codeMeanings[CodeNotResponding].confidence, text, byLeader[broker]))
 	}
 	return checks
+}
+
+func partitionsByLeader(rows []Partition) map[int32][]rpc.PartitionID {
+	byLeader := map[int32][]rpc.PartitionID{}
+	for _, row := range rows {
+		if !row.Offline {
+			byLeader[*row.Leader] = append(byLeader[*row.Leader], row.id())
+		}
+	}
+	return byLeader
+}
+
+// checkDescription converts the problems of [Inspector.DescribeGroups]. Its errors only mean that lag
+// is missing: they also cover topics that the group no longer consumes, and checkTopics covers the rest.
+func (f *groupFacts) checkDescription() []explain.Check {
+	checks := faultChecks(explain.CheckLeaders, f.described.Warnings)
+	if len(f.described.Errors) > 0 {
+		checks = append(checks, inconclusiveCheck(explain.CheckProgress, "whether the group is making progress: "+f.described.Errors[0].Message))
+	}
+	return checks
+}
+
+// checkHistory returns an inconclusive check if a limit hid part of the requested history.
+func (f *groupFacts) checkHistory() []explain.Check {
+	if f.interrupted {
+		return []explain.Check{inconclusiveCheck(explain.CheckProgress, "the history in __consumer_offsets: reading was interrupted")}
+	}
+	if limits := ofClass(classLimit, f.historyWarnings()); len(limits) > 0 {
+		return []explain.Check{inconclusiveCheck(explain.CheckHistory, "part of the group's history: see the warnings")}
+	}
+	return nil
+}
+
+// skippedChecks lists the limits that do not lower the confidence, such as optional permissions.
+func (f *groupFacts) skippedChecks() []string {
+	var skipped []string
+	found := f.brokers.coordinator
+	responds := f.recorder.Last != nil && f.recorder.Problem == nil
+	hasOtherReason := len(found.Errors)+len(found.Warnings) > 0
+	if responds && !f.brokers.hasCoordinatorMinISR() && !hasOtherReason {
+		skipped = append(skipped, "whether the coordinator has enough in-sync replicas: that requires DESCRIBE and DESCRIBE_CONFIGS on "+rpc.OffsetsTopicName)
+	}
+	listed := map[Code]bool{} // some codes come once per member
+	for _, p := range ofClass(classLimit, found.Warnings, f.described.Warnings) {
+		if !listed[p.Code] {
+			listed[p.Code] = true
+			skipped = append(skipped, "part of the group's description: "+p.Message)
+		}
+	}
+	return skipped
 }
 
 // consumedTopics returns the subscribed and assigned topics of a group, which may be nil.
@@ -221,38 +209,6 @@ func consumedTopics(group *watch.Group) []string {
 		}
 	}
 	return wire.SortedKeys(topics)
-}
-
-// checkOwners checks that a stable group has assigned every partition, either in the last poll or
-// when its lag was read. It returns nothing if the assignments are unknown or paused for a reset.
-func checkOwners(group *Group, lastPoll *watch.Group) []explain.Check {
-	isStable := wire.OrEmpty(group.State) == stateStable && lastPoll.State == stateStable
-	isUnknown := slices.ContainsFunc(lastPoll.Members, func(m watch.Member) bool { return m.Assigned == nil || m.Resetting })
-	if !isStable || isUnknown || len(consumedTopics(lastPoll)) == 0 {
-		return nil
-	}
-	assigned := poll.Assigned(lastPoll.Members)
-	var unowned []rpc.PartitionID
-	var unconsumed int64
-	for _, row := range group.Lag.Partitions {
-		if row.Member != nil || row.Unsubscribed || assigned.Has(row.id()) {
-			continue
-		}
-		unowned = append(unowned, row.id())
-		if row.Lag != nil {
-			unconsumed += *row.Lag
-		} else if row.Uncommitted && row.Start != nil && row.End != nil {
-			unconsumed += *row.End - *row.Start
-		}
-	}
-	if len(unowned) == 0 {
-		return []explain.Check{passedCheck(explain.CheckOwners, "every partition has an owner")}
-	}
-	check := failedPartitions(explain.CheckOwners, explain.Possible, "no member owns", unowned)
-	if unconsumed > 0 {
-		check.Text += fmt.Sprintf(", with a backlog of %d", unconsumed)
-	}
-	return []explain.Check{check}
 }
 
 // checkShareProgress checks a share group, which has no commit history, for old records in

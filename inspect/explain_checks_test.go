@@ -82,6 +82,7 @@ func TestExplainChecksFromTheBottomUp(t *testing.T) {
 		{"no leader", func(c cluster) { degradeOrders(c, -1) }, explain.BrokerFault, []string{`no leader for "orders-0"`}},
 		{"leader cannot write", func(c cluster) { degradeOrders(c, leader(c)) }, explain.BrokerFault, []string{`acks=all fail, in "orders-0"`}},
 		{"leader hangs", func(c cluster) { c.Hang(leader(c)) }, explain.BrokerFault, []string{`listed as the leader of "orders-0"`}},
+		{"leader hangs while polling", func(c cluster) { time.AfterFunc(2500*time.Millisecond, func() { c.Hang(leader(c)) }) }, explain.BrokerFault, []string{`listed as the leader of "orders-0"`}},
 		{"leader is dead", func(c cluster) { c.Refuse(leader(c)) }, explain.BrokerFault, []string{`listed as the leader of "orders-0"`}},
 		{"misspelled topic", func(c cluster) { describeSubscriber(c, []string{"orders", "refnuds"}, 0, 1) }, explain.MissingTopic, []string{"refnuds"}},
 		{"partial assignment", func(c cluster) { describeSubscriber(c, []string{"orders"}, 0) }, explain.UnownedPartitions, []string{`no member owns "orders-1", with a backlog of 3`}},
@@ -115,6 +116,21 @@ func TestExplainChecksFromTheBottomUp(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestExplainReportsOffsetsPastTheEnd(t *testing.T) {
+	t.Parallel()
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newFake(t, kfake.SeedTopics(1, "orders"), kfake.SeedTopics(50, offsetsTopic))
+		fill(t, fake, "orders", 0, 3)
+		commit(t, fake, "workers", "orders", 900)
+		describeSubscriber(fake, []string{"orders"}, 0)
+		answer, err := inspect.New(newClient(t, fake)).Explain(t.Context(), "workers", inspect.Explaining{})
+		got := answer.Data.Verdicts
+		if err != nil || answer.Err() != nil || got[0].Cause != explain.OffsetsOutOfRange || !strings.Contains(fmt.Sprint(got), "900 in orders-0") {
+			t.Errorf("got %v and %+v, want no error, and %s with the offset", err, answer, explain.OffsetsOutOfRange)
+		}
+	})
 }
 
 func TestExplainBlamesNoBrokerForASlowLink(t *testing.T) {

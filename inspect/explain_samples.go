@@ -31,8 +31,19 @@ type lagSample struct {
 	offsets map[rpc.PartitionID]sampledOffsets
 }
 
-// sampledOffsets are a partition's committed offset, which is -1 if there is none, and its end offset.
-type sampledOffsets struct{ committed, end int64 }
+// sampledOffsets are the fields of a [PartitionLag] that a sample keeps.
+type sampledOffsets struct {
+	committed int64 // -1 if there is none
+	end       int64
+	lag       *int64
+}
+
+func (o sampledOffsets) hasLag() bool {
+	if o.lag != nil {
+		return *o.lag > 0
+	}
+	return o.committed >= 0 && o.committed < o.end // the log start offset could not be read
+}
 
 // lagSamples are in time order. Unlike a record's timestamp, they prove when a record was in the log.
 type lagSamples []lagSample
@@ -74,9 +85,9 @@ func (s *lagSamples) add(group *Group) {
 		switch {
 		case row.End == nil, row.Unsubscribed:
 		case row.Committed != nil:
-			sample.offsets[row.id()] = sampledOffsets{*row.Committed, *row.End}
+			sample.offsets[row.id()] = sampledOffsets{committed: *row.Committed, end: *row.End, lag: row.Lag}
 		case row.Uncommitted:
-			sample.offsets[row.id()] = sampledOffsets{-1, *row.End}
+			sample.offsets[row.id()] = sampledOffsets{committed: -1, end: *row.End}
 		}
 	}
 	*s = append(*s, sample)
@@ -98,11 +109,20 @@ func (s lagSamples) idle() map[rpc.PartitionID]bool {
 	}
 	idle := map[rpc.PartitionID]bool{}
 	for p, first := range s[0].offsets {
-		if last, ok := s[len(s)-1].offsets[p]; ok && first.committed >= 0 && first.committed < first.end && last.committed == first.committed {
+		if last, ok := s[len(s)-1].offsets[p]; ok && first.hasLag() && last.committed == first.committed {
 			idle[p] = true
 		}
 	}
 	return idle
+}
+
+// advanced reports whether a partition's committed offset rose from the first sample to the last.
+func (s lagSamples) advanced(p rpc.PartitionID) bool {
+	if !s.lastHas(p) {
+		return false
+	}
+	first, ok := s[0].offsets[p]
+	return ok && s[len(s)-1].offsets[p].committed > first.committed
 }
 
 // arrival returns the last sample that lacked an offset, and the first that had it. Either may be zero.
@@ -130,7 +150,7 @@ func (s lagSamples) rate(p rpc.PartitionID) float64 {
 	return 0
 }
 
-// totals returns an observation per sample, which sums the partitions that have a commit in all of
+// totals returns an observation per sample, which sums the partitions whose lag is known in all of
 // them. It omits retry partitions whose records are not due.
 func (s lagSamples) totals(group *Group, omitted map[rpc.PartitionID]bool) (all []explain.Observation) {
 	var counted []rpc.PartitionID
@@ -139,8 +159,7 @@ func (s lagSamples) totals(group *Group, omitted map[rpc.PartitionID]bool) (all 
 			continue
 		}
 		if row.DueIn == nil && !slices.ContainsFunc(s, func(sample lagSample) bool {
-			o, ok := sample.offsets[row.id()]
-			return !ok || o.committed < 0
+			return sample.offsets[row.id()].lag == nil
 		}) {
 			counted = append(counted, row.id())
 		}
@@ -152,8 +171,8 @@ func (s lagSamples) totals(group *Group, omitted map[rpc.PartitionID]bool) (all 
 		var total explain.LagSample
 		for _, p := range counted {
 			o := sample.offsets[p]
-			total.Committed += o.committed
-			total.Lag += max(o.end-o.committed, 0)
+			total.Committed += o.end - *o.lag // the start offset of a share group trails its progress
+			total.Lag += *o.lag
 		}
 		all = append(all, explain.Observation{At: sample.at, Source: explain.SourcePoll, Lag: &total})
 	}
