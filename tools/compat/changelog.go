@@ -17,21 +17,22 @@ var (
 	link       = regexp.MustCompile(`\[([^\[\]]*)\]\([^)]*\)`)
 )
 
-// changes holds the paragraphs and list items that the changelog has gained since a release, as plain text.
+// changes holds the paragraphs and list items that the changelog has gained since the latest release, as plain text.
 type changes []string
 
-// readChanges ignores the sections of the release and its predecessors, which cannot announce a later change.
-func readChanges(root, revision string) (changes, error) {
+// readChanges ignores the sections of releases, which cannot announce a later change.
+func readChanges(root string) (changes, error) {
 	text, err := os.ReadFile(filepath.Join(root, changelogFile))
 	if err != nil {
 		return nil, err
 	}
-	heading := regexp.MustCompile(`(?m)^## ` + regexp.QuoteMeta(revision) + `(\s|$)`).FindIndex(text)
-	if heading == nil {
-		return nil, fmt.Errorf("%s has no heading \"## %s\": add the section of that release", changelogFile, revision)
+	_, section, found := strings.Cut(string(text), "\n## Unreleased")
+	if !found {
+		return nil, fmt.Errorf("%s has no section Unreleased: add it, and announce the change there", changelogFile)
 	}
+	section, _, _ = strings.Cut(section, "\n## ")
 	var blocks changes
-	for _, block := range blockBreak.Split(string(text[:heading[0]]), -1) {
+	for _, block := range blockBreak.Split(section, -1) {
 		blocks = append(blocks, plain(block))
 	}
 	return blocks, nil

@@ -22,9 +22,8 @@ var (
 
 // A release is the source tree of a released version.
 type release struct {
-	revision string
-	dir      string
-	sources  map[string]string // Go files, by path relative to dir
+	dir     string
+	sources map[string]string // Go files, by path relative to dir
 }
 
 // extract copies a revision of the repository at root to dir.
@@ -35,7 +34,7 @@ func extract(ctx context.Context, root, revision, dir string) (*release, error) 
 	if err != nil {
 		return nil, fmt.Errorf("reading release %q: %w; in a shallow clone, run git fetch --unshallow", revision, err)
 	}
-	r := &release{revision: revision, dir: dir, sources: map[string]string{}}
+	r := &release{dir: dir, sources: map[string]string{}}
 	archive := tar.NewReader(bytes.NewReader(data))
 	for {
 		header, err := archive.Next()

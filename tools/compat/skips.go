@@ -86,12 +86,12 @@ func (s skip) validate(root string, old *release) error {
 	if quote == nil {
 		return fmt.Errorf("invalid reason for the kind %s: give the sentence of %s that announces the change, in double quotes", s.kind, changelogFile)
 	}
-	unreleased, err := readChanges(root, old.revision)
+	unreleased, err := readChanges(root)
 	if err != nil {
 		return err
 	}
 	if !unreleased.contain(quote[1]) {
-		return fmt.Errorf("%s has no sentence %s above the heading of %s: announce the change, and quote the whole sentence", changelogFile, s.reason, old.revision)
+		return fmt.Errorf("%s has no sentence %s under Unreleased: announce the change, and quote the whole sentence", changelogFile, s.reason)
 	}
 	return nil
 }

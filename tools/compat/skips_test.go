@@ -17,7 +17,7 @@ const changelog = `# Changelog
 - **Sinks back off.** The [default
   wait](docs/sinks.md) is "1.5 s".
 
-## HEAD - 2026-01-01
+## 0.1.0 - 2026-01-01
 
 - Limit returns 1.
 `
@@ -44,7 +44,7 @@ func TestSkipsOfBehaviorQuoteTheChangelog(t *testing.T) {
 		{"unknown kind", `corrected-rule: "Limit returns 2."`, "invalid entry"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			err := readEntry(t, "HEAD", c.entry)
+			err := readEntry(t, changelog, c.entry)
 			if err == nil && c.wantErr == "" {
 				return
 			}
@@ -55,15 +55,15 @@ func TestSkipsOfBehaviorQuoteTheChangelog(t *testing.T) {
 	}
 }
 
-func TestSkipsOfBehaviorNeedTheHeadingOfTheRelease(t *testing.T) {
-	err := readEntry(t, "v1.0.0", `announced: "Limit returns 2."`)
-	if want := `no heading "## v1.0.0"`; err == nil || !strings.Contains(err.Error(), want) {
+func TestSkipsOfBehaviorNeedTheUnreleasedSection(t *testing.T) {
+	err := readEntry(t, strings.ReplaceAll(changelog, "Unreleased", "0.2.0"), `announced: "Limit returns 2."`)
+	if want := `no section Unreleased`; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("got error %v, want %q", err, want)
 	}
 }
 
 // readEntry reads a skip list with one entry, which is given from its kind on.
-func readEntry(t *testing.T, revision, entry string) error {
+func readEntry(t *testing.T, changelog, entry string) error {
 	root := t.TempDir()
 	err := errors.Join(
 		writeFile(filepath.Join(root, changelogFile), []byte(changelog), 0o644),
@@ -72,7 +72,7 @@ func readEntry(t *testing.T, revision, entry string) error {
 	if err != nil {
 		t.Fatal(err)
 	}
-	old := &release{revision: revision, sources: map[string]string{"assign/limit_test.go": releasedTests}}
+	old := &release{sources: map[string]string{"assign/limit_test.go": releasedTests}}
 	_, err = readSkips(root, old)
 	return err
 }
