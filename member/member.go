@@ -99,6 +99,13 @@ type Member struct {
 // the handler's result stands. If OnFailure was running, its [Skip] of several
 // records waits for the write. Close flushes all records.
 //
+// There is one exception, for such a record that is rejected as too large or
+// invalid. If only one handler call was running when it was produced, and it
+// failed after the handler or the function of [Each] had returned, the member
+// searches that call's records by halves. The input whose output is rejected
+// again uses an attempt, unless another call was writing to the same topic. Its
+// error is never [Permanent].
+//
 // # Changing topics
 //
 // The client's AddConsumeTopics and PurgeTopicsFromConsuming change this member's
@@ -134,6 +141,12 @@ func (m *Member) Client() *kgo.Client { return m.client }
 // dead-lettered or moved only after its output has failed on a retry too. If the
 // output of OnFailure fails, [Skip] and [DeadLetter] become [Retry]. With
 // [Member.RunPartitions], a partition's next call waits for the output.
+//
+// Brokers reject a producer batch as a whole. If output is rejected as too large
+// or invalid, the member therefore searches the inputs by halves, without using
+// attempts. It writes the output of the remaining input record by record, with
+// acks=all, on connections of its own. If a record is rejected there too, the
+// input's error is [Permanent].
 //
 // Produce returns an error, and writes nothing, if it is called elsewhere, the
 // call is canceled, [Progress] has marked the input, or a record is nil. In a
@@ -185,6 +198,8 @@ func (m *Member) SetAnnounce(on bool) {
 // [Interrupted] becomes true for that handler, and [Each] stops after the current
 // record. A handler that wraps Each finishes its short call instead. Records
 // that the handler leaves unfinished or fails on are redelivered after Resume.
+// To stop sooner, replace the wrapped Each with a loop that checks Interrupted and
+// calls [Progress], or limit its calls with [Config.MaxBatch].
 //
 // The partition stays paused across rebalances, as long as it is assigned to
 // this member again. The pause ends when the partition moves to another member,

@@ -123,8 +123,7 @@ func TestMonitorsSeeEachOutcome(t *testing.T) {
 			"2: 1,2,3 retried, 0+3, attempt 2, failed",
 			"3: 1 retried, 0+1, attempt 1, continued, failed",
 			"3: 1 dead-lettered, 0+1, attempt 2, failed",
-			"4: 2 handled, 1+0, attempt 1",
-			"5: 3 handled, 1+0, attempt 1",
+			"4: 2,3 handled, 2+0, attempt 1",
 		}},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -74,7 +74,7 @@ func TestARecordWithAPermanentErrorIsDeadLetteredAtOnce(t *testing.T) {
 						if batches {
 							handle = n.handleAll
 							if order == member.ByPartition {
-								x = 2 // once in its batch, and once alone
+								x = 3 // in its batch, in a half of that, and alone
 							}
 						}
 						m := kafka.Start(cfg, handle)
@@ -171,7 +171,7 @@ func TestAnOutageDuringTheRedeliveryOfABatchDiscardsNoHealthyRecords(t *testing.
 	}{
 		"dead letter":             {member.DeadLetter, member.Permanent(errBad), []string{"0", "1", "2"}, []string{"x"}},
 		"skip":                    {member.Skip, member.Permanent(errBad), []string{"0", "1", "2"}, nil},
-		"batch was not permanent": {member.DeadLetter, errBad, []string{"0"}, []string{"1", "x", "2"}},
+		"batch was not permanent": {member.DeadLetter, errBad, []string{"0", "1", "2"}, []string{"x"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {

@@ -30,6 +30,7 @@ type Writer struct {
 	more []kgo.Opt
 
 	alone      chan struct{} // semaphore held by writeAlone
+	apart      chan struct{} // semaphore held by WriteApart
 	compressor *compressor   // used by writeAlone
 	refusals   RefusalHook
 
@@ -45,10 +46,12 @@ const (
 	direct  mode = iota // writes of one record, which never wait for each other
 	flushed             // writes of several records, through a flusher
 	single              // one record at a time, of any size
+	apart               // one record at a time, with the user's limits and its own timestamp
 )
 
 type producer struct {
 	*kgo.Client
+	mode      mode
 	refresher *refresher
 	flusher   *flusher // only in mode flushed
 	writes    int      // in flight
@@ -59,7 +62,7 @@ type producer struct {
 func NewWriter(user *kgo.Client, more ...kgo.Opt) *Writer {
 	theirs, _ := user.OptValue(kgo.WithCompressor).(kgo.Compressor)
 	return &Writer{
-		user: user, more: more, alone: make(chan struct{}, 1), compressor: newCompressor(theirs),
+		user: user, more: more, alone: make(chan struct{}, 1), apart: make(chan struct{}, 1), compressor: newCompressor(theirs),
 		current: make(map[mode]*producer), open: make(map[*producer]bool),
 	}
 }
@@ -105,6 +108,18 @@ func (w *Writer) Write(ctx context.Context, records ...*kgo.Record) (written int
 	return written, nil
 }
 
+// WriteApart writes a copy of a record in its own batch, so that a rejection concerns no other record. The
+// size limit and the compression of the user's client apply.
+func (w *Writer) WriteApart(ctx context.Context, r *kgo.Record) error {
+	select {
+	case w.apart <- struct{}{}:
+		defer func() { <-w.apart }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	return w.refusals.Explain(w.produce(ctx, apart, []*kgo.Record{r})[0])
+}
+
 // exceedsBatch reports whether kgo may reject the record without sending it.
 func (w *Writer) exceedsBatch(r *kgo.Record) bool {
 	const batchOverhead, headerOverhead = 128, 10
@@ -145,6 +160,9 @@ func (w *Writer) produce(ctx context.Context, m mode, records []*kgo.Record) []e
 	copies := make([]*kgo.Record, len(records))
 	for i, r := range records {
 		copies[i] = &kgo.Record{Topic: r.Topic, Partition: r.Partition, Key: r.Key, Value: r.Value, Headers: slices.Clone(r.Headers), Context: r.Context}
+		if m == apart {
+			copies[i].Timestamp = r.Timestamp
+		}
 	}
 	ended := p.refresher.watchWrite()
 	defer ended()
@@ -176,7 +194,7 @@ func (w *Writer) acquire(m mode) (*producer, error) {
 		if err != nil {
 			return nil, fmt.Errorf("cannot create a producer: %w", err)
 		}
-		w.current[m] = &producer{Client: client, refresher: &refresher{client: client}}
+		w.current[m] = &producer{Client: client, mode: m, refresher: &refresher{client: client}}
 		if m == flushed {
 			w.current[m].flusher = newFlusher(client)
 		}
@@ -232,7 +250,7 @@ func (w *Writer) retire(p *producer) {
 }
 
 func (w *Writer) isCurrentLocked(p *producer) bool {
-	return w.current[direct] == p || w.current[flushed] == p || w.current[single] == p
+	return w.current[p.mode] == p
 }
 
 func (w *Writer) closeUnusedAndUnlock() {

@@ -13,9 +13,8 @@ var ErrNoRecords = errors.New("the context belongs to no running handler call, o
 type Tracker interface {
 	// Defer implements member.Defer.
 	Defer(ctx context.Context) Ack
-	// Busy notes that user code runs for the call's deferred work, until done is called. A revocation or
-	// shutdown waits for that code as it does for a handler.
-	Busy() (done func())
+	// DeferToSink is like Defer, for the sink that makes those writes.
+	DeferToSink(ctx context.Context, writes *Writes) (SinkAck, error)
 	// Reject stops the run with err, because the handler cannot work in it. The call finishes no more records.
 	Reject(err error)
 }

@@ -33,6 +33,23 @@ func (h *Hold[W]) Release() {
 	c.update()
 }
 
+// Narrow limits a pending hold to some of its records. If that leaves out later ones, Fail must follow. It
+// returns false, and does nothing, if some of those records are withdrawn, or all will be.
+func (h *Hold[W]) Narrow(to Range) bool {
+	if !h.IsPending() || to.From < h.From || to.To > h.To {
+		return false
+	}
+	c := h.chain
+	if failed := c.Failed(); failed != nil && failed.From <= to.From {
+		return false
+	}
+	c.holds.remove(h)
+	h.Range = to
+	c.holds.insert(h)
+	c.update()
+	return true
+}
+
 // Fail notes that the work has failed, and cancels the other work for its records and all later ones. The chain
 // becomes ready when the earlier work has settled. Fail does nothing unless the hold is pending.
 func (h *Hold[W]) Fail(err error) {

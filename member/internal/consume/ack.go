@@ -18,30 +18,34 @@ type ack struct {
 	cancel context.CancelCauseFunc
 	urgent <-chan struct{}
 
+	// Only of a sink.
+	writes   *callstate.Writes
+	draining <-chan struct{}
+
 	// Guarded by the partition's lock.
 	due   time.Time
 	ended bool
 }
 
-// newAck implements member.Defer.
-func newAck(ctx context.Context, c *call) callstate.Ack {
+// newAck implements member.Defer. writes is nil unless a sink defers the records.
+func newAck(ctx context.Context, c *call, writes *callstate.Writes) (*ack, error) {
 	if c.Transacted.Load() {
 		c.Reject(errTransacted)
-		return callstate.EndedAck(ctx, errTransacted)
+		return nil, errTransacted
 	}
 	scope := c.ScopeOf(ctx)
 	if c.returned.Load() || scope.From >= scope.To {
-		return callstate.EndedAck(ctx, callstate.ErrNoRecords)
+		return nil, callstate.ErrNoRecords
 	}
 	c.deferTiming(scope)
-	a := &ack{work: newExplicitWork(c, deferred, scope), urgent: alreadyClosed}
+	a := &ack{work: newExplicitWork(c, deferred, scope), urgent: alreadyClosed, writes: writes, draining: alreadyClosed}
 
 	p := c.executor.partition
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if c.returned.Load() { // meanwhile, so the run may be over
 		a.work.Cancel(callstate.ErrNoRecords)
-		return callstate.EndedAck(ctx, callstate.ErrNoRecords)
+		return nil, callstate.ErrNoRecords
 	}
 	a.work.ack = a
 	a.ctx, a.cancel = context.WithCancelCause(p.pending.contextLocked(c.run))
@@ -53,27 +57,38 @@ func newAck(ctx context.Context, c *call) callstate.Ack {
 	draining := p.drain.closing || c.run.isHalted()
 	redelivered := c.chain.WasWithdrawn(c.from + int64(scope.From)) // it has waited once
 	if !draining && !redelivered && !c.isolated {
-		a.urgent = p.pending.urgentLocked()
+		a.urgent = p.pending.urgent.next()
+	}
+	if !draining {
+		a.draining = p.pending.draining.next()
 	}
 	if a.work.isAwaited() {
 		c.awaitedAcks++
 	}
 	a.work.beginLocked(scope)
-	return a
+	return a, nil
 }
 
 // Done implements callstate.Ack.
 func (a *ack) Done(err error) {
-	w := a.work
-	w.call.run.consumer.complete(w.partition(), func() {
-		switch {
-		case a.ctx.Err() != nil: // the user may have dropped the records
-			w.abortLocked(cmp.Or(context.Cause(a.ctx), context.Canceled))
-		case err == nil:
+	a.settle(func(w *pendingWork) {
+		if err == nil {
 			w.succeedLocked()
-		default:
-			w.failLocked(err)
+		} else {
+			w.failLocked(err, verdict{})
 		}
+	})
+}
+
+// settle calls update with the partition's lock held, unless the acknowledgement has ended.
+func (a *ack) settle(update func(*pendingWork)) {
+	w := a.work
+	w.complete(func() {
+		if a.ctx.Err() != nil { // the user may have dropped the records
+			w.abortLocked(cmp.Or(context.Cause(a.ctx), context.Canceled))
+			return
+		}
+		update(w)
 	})
 }
 
@@ -85,7 +100,7 @@ func (a *ack) Urgent() <-chan struct{} { return a.urgent }
 
 // DueIn implements callstate.Ack.
 func (a *ack) DueIn(d time.Duration) {
-	p := a.work.partition()
+	p := a.work.partition
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	a.due = time.Now().Add(d)

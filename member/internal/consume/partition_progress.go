@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/member/internal/blocked"
+	"github.com/groupkit/groupkit/member/internal/events"
 )
 
 // partitionProgress is what the progress rule keeps for one partition. The partition's lock guards it.
@@ -51,6 +52,7 @@ func (p *partition) judgeLocked(now time.Time, f blocked.Facts, limits blocked.L
 	f.Handler, f.Commit = w.failure.TimedError, w.commitFailure
 	f.LastFailure = w.failure.last
 	f.Pending = p.pending.factsLocked()
+	f.Stalled = p.sinkWrites.stalled
 	if p.isStartingLocked() {
 		s := p.starting.State()
 		f.Startup = s.Failure
@@ -67,7 +69,7 @@ func (p *partition) judgeLocked(now time.Time, f blocked.Facts, limits blocked.L
 			f.Stalled, f.StallWrite = blocked.TimedError{Err: ex.stalled, At: ex.progress}, !errors.Is(ex.stalled, ErrStalled)
 		}
 		if c := ex.call; c != nil && (f.Call.Began.IsZero() || c.began.Before(f.Call.Began)) {
-			f.Call = blocked.Call{Began: c.began, Reports: c.Reports()}
+			f.Call = blocked.Call{Began: c.progressSince(c.began, now), Reports: c.Reports()}
 		} else if ex.waits == errPredecessor {
 			f.Call = blocked.Call{Began: ex.progress}
 		}
@@ -128,6 +130,15 @@ func (p *partition) isFailingLocked() bool {
 	default:
 		return true
 	}
+}
+
+// isRetrying reports whether a record has failed, and is to be delivered again.
+func (p *partition) isRetrying() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	unowned := p.pending.unowned
+	awaitsOutput := unowned.chain != nil && !unowned.chain.IsFinished(unowned.number)
+	return p.isFailingLocked() || awaitsOutput
 }
 
 // isIdleLocked reports whether the partition is being fetched from a known offset, and has nothing queued.
@@ -203,12 +214,20 @@ func (p *partition) isEvicted() bool {
 	return true
 }
 
-// stalledLocked returns why an executor of the partition stalls, or nil.
-func (p *partition) stalledLocked() error {
+// stallEvent returns the event for records that have made no progress for that long.
+func (p *partition) stallEvent(offset int64, records int, silent time.Duration, cause error) events.Event {
+	err := fmt.Errorf("%s[%d] at offset %d, for %s: %w", p.id.Topic, p.id.Partition, offset, silent.Round(time.Millisecond), cause)
+	return events.Event{Kind: events.Stalled, Topic: p.id.Topic, Partition: p.id.Partition, Offset: offset, Records: records, Err: err}
+}
+
+// recoveryLocked returns the event for the end of a stall, or none if the partition has another.
+func (p *partition) recoveryLocked() events.Event {
+	stalls := p.sinkWrites.stalled.Err != nil
 	for ex := range p.executorsLocked() {
-		if ex.stalled != nil {
-			return ex.stalled
-		}
+		stalls = stalls || ex.stalled != nil
 	}
-	return nil
+	if stalls {
+		return events.Event{}
+	}
+	return events.Event{Kind: events.Recovered, Topic: p.id.Topic, Partition: p.id.Partition}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/groupkit/groupkit/member/internal/blocked"
 	"github.com/groupkit/groupkit/member/internal/callstate"
@@ -18,14 +19,37 @@ type pendingState struct {
 
 	ctx    context.Context // ends with the ownership or the lease; nil until work needs it
 	cancel context.CancelCauseFunc
-	urgent chan struct{} // of the acknowledgements since the last hurry; nil if there are none
+
+	urgent   broadcast // see callstate.Ack
+	draining broadcast // see callstate.SinkAck
 
 	awaited bool     // the worker waits for a result
 	expired bool     // the drain has timed out
-	busy    int      // see callstate.Tracker.Busy
 	reports []report // for monitors and membertest, which run without the lock
 
 	unowned unownedFailure // the latest
+
+	// rejectedTo is the number after the newest record whose output may have been in a rejected producer batch.
+	// Earlier records are redelivered in isolated calls, or a bad one would fail its predecessors again and again.
+	rejectedTo int64
+}
+
+// A broadcast tells the acknowledgements that exist at that time.
+type broadcast struct{ c chan struct{} }
+
+// next returns the channel that the next send closes.
+func (b *broadcast) next() <-chan struct{} {
+	if b.c == nil {
+		b.c = make(chan struct{})
+	}
+	return b.c
+}
+
+func (b *broadcast) send() {
+	if b.c != nil {
+		close(b.c)
+		b.c = nil
+	}
 }
 
 // An unownedFailure is failed output that has caused a redelivery.
@@ -43,20 +67,13 @@ func (s *pendingState) contextLocked(r *Run) context.Context {
 	return s.ctx
 }
 
-// urgentLocked returns the channel that the next hurry closes.
-func (s *pendingState) urgentLocked() <-chan struct{} {
-	if s.urgent == nil {
-		s.urgent = make(chan struct{})
-	}
-	return s.urgent
-}
-
 // hurryLocked asks all acknowledgements to finish now.
-func (s *pendingState) hurryLocked() {
-	if s.urgent != nil {
-		close(s.urgent)
-		s.urgent = nil
-	}
+func (s *pendingState) hurryLocked() { s.urgent.send() }
+
+// beginDrainLocked is like hurryLocked, and also ends the wait of a sink that backs off.
+func (s *pendingState) beginDrainLocked() {
+	s.urgent.send()
+	s.draining.send()
 }
 
 // awaitLocked has the worker woken by the next result, and hurries that.
@@ -92,7 +109,7 @@ func (s *pendingState) abortLocked(cause error) {
 	}
 	s.cancel(cause)
 	s.ctx = nil
-	s.hurryLocked()
+	s.beginDrainLocked()
 	for c := range s.partition.ledger.Chains() {
 		if w := firstPending(c, (*pendingWork).isExplicit); w != nil {
 			w.abortLocked(cause)
@@ -136,23 +153,8 @@ func (s *pendingState) drain(r *Run) {
 	for _, e := range failures {
 		r.consumer.emit(e)
 	}
-	for s.isBusy() {
+	for p.sinkWrites.isBusy() {
 		<-p.wake
-	}
-}
-
-func (s *pendingState) isBusy() bool {
-	s.partition.mu.Lock()
-	defer s.partition.mu.Unlock()
-	return s.busy > 0
-}
-
-func (s *pendingState) addBusy(n int) {
-	s.partition.mu.Lock()
-	defer s.partition.mu.Unlock()
-	s.busy += n
-	if s.busy == 0 {
-		s.partition.notify()
 	}
 }
 
@@ -188,8 +190,11 @@ func (s *pendingState) factsLocked() blocked.Pending {
 	facts := blocked.Pending{Offset: record.Offset}
 	h := oldest.FirstHold()
 	waits := h != nil && h.From == s.partition.ledger.Numbers().From && oldest.IsHandled(h.From)
+	awaitsAck := waits && h.IsPending() && h.Work.kind == deferred
 	switch {
-	case waits && h.IsPending() && h.Work.kind == deferred:
+	case awaitsAck && h.Work.ack.writes != nil:
+		return h.Work.ack.sinkFacts(time.Now(), record.Offset)
+	case awaitsAck:
 		facts.Kind = blocked.PendingAck
 		facts.Due = h.Work.ack.due
 		facts.Err = fmt.Errorf("the handler deferred offset %d, and Ack.Done is overdue; call it for every Defer, or allow more time with Ack.DueIn", record.Offset)

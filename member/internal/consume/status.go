@@ -49,7 +49,8 @@ func (co *Consumer) fetchFacts(p *partition, running bool) blocked.Facts {
 // Starting reports whether the member is unready because its handler, open function or Start has yet to succeed,
 // and their error, if any.
 func (co *Consumer) Starting() (unready bool, err error) {
-	if err := co.probation.err(); err != nil {
+	isRetrying := func() bool { return slices.ContainsFunc(co.list(), (*partition).isRetrying) }
+	if err := co.probation.err(isRetrying); err != nil {
 		return true, err
 	}
 	co.mu.Lock()

@@ -154,6 +154,14 @@ func (w *Writer) DeadLetter(ctx context.Context, write Write, attempts, perDeliv
 	return err
 }
 
+// ProduceApart writes a handler's output in a producer batch of its own. Like kgo, it sets the default topic.
+func (w *Writer) ProduceApart(ctx context.Context, output *kgo.Record) error {
+	if output.Topic == "" || kgox.Value[bool](w.client, kgo.DefaultProduceTopicAlways) {
+		output.Topic = kgox.Value[string](w.client, kgo.DefaultProduceTopic)
+	}
+	return w.producer.WriteApart(ctx, output)
+}
+
 // An outageError is the error of a dead-letter write that may succeed later without any change.
 type outageError struct{ error }
 

@@ -26,11 +26,17 @@ func (*fakeCall) DueIn(time.Duration)      {}
 func (*fakeCall) Busy() func()             { return func() {} }
 func (c *fakeCall) RaiseLimit(bytes int64) { c.limit = bytes }
 
+func (*fakeCall) Advance(int) {}
+
+func (c *fakeCall) DeferToSink(context.Context, *callstate.Writes) (callstate.SinkAck, error) {
+	return c, nil
+}
+
 func add(t *testing.T, s *Sink, records []*kgo.Record) *fakeCall {
 	c := new(fakeCall)
 	c.state.Tracker = c
 	ctx := context.WithValue(t.Context(), callstate.Key{}, &c.state)
-	if err := s.Add(ctx, records, c); err != nil {
+	if err := s.Add(ctx, records); err != nil {
 		t.Errorf("got %v from Add, want nil", err)
 	}
 	return c
@@ -55,17 +61,4 @@ func TestAddSizesCallsAndMemoryByWhatFitsInABatch(t *testing.T) {
 			time.Sleep(time.Minute) // for the write
 		})
 	}
-}
-
-// Otherwise the member would report a stall while the sink is writing.
-func TestAddReportsProgressForEachWriteThatItWaitsFor(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := New(Limits{Records: 1, Bytes: 1000}, writeForASecond, nil)
-		add(t, s, partOf(4).records)
-		waiting := add(t, s, partOf(1).records)
-		if got := waiting.state.Beats.Load(); got < 2 {
-			t.Errorf("got %d reports of progress, want at least 2", got)
-		}
-		time.Sleep(time.Minute) // for the remaining writes
-	})
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // An alarm wakes the goroutine that writes. It needs about one goroutine per partition, because consecutive
-// acknowledgements share their Urgent channel.
+// acknowledgements share their channels.
 type alarm struct {
 	rung     chan struct{} // capacity 1
 	stopped  chan struct{}
@@ -25,21 +25,21 @@ func newAlarm() *alarm {
 func (a *alarm) ring() { xsync.Signal(a.rung) }
 
 // watch rings the alarm once a channel is closed.
-func (a *alarm) watch(urgent <-chan struct{}) {
+func (a *alarm) watch(c <-chan struct{}) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.watched[urgent] {
+	if a.watched[c] {
 		return
 	}
-	a.watched[urgent] = true
+	a.watched[c] = true
 	a.watchers.Go(func() {
 		select {
-		case <-urgent:
+		case <-c:
 		case <-a.stopped:
 		}
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		delete(a.watched, urgent)
+		delete(a.watched, c)
 		a.ring()
 	})
 }

@@ -2,6 +2,7 @@ package sink
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"testing"
 
@@ -10,7 +11,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/callstate"
 )
 
-type liveAck struct{ callstate.Ack }
+type liveAck struct{ callstate.SinkAck }
 
 func (liveAck) Context() context.Context { return context.Background() }
 
@@ -20,8 +21,8 @@ func TestSinkFreesTheBytesOfARecordThatShrank(t *testing.T) {
 	record := &kgo.Record{Value: make([]byte, 100)}
 	q.add(&part{ack: liveAck{}, admitted: make(chan struct{}), records: []*kgo.Record{record}, bytes: 100})
 	record.Value = nil
-	q.putBack(q.take(1))
-	q.take(1)
+	q.putBack(q.take())
+	q.take()
 	if q.records != 0 || q.bytes != 0 {
 		t.Errorf("got %d records and %d bytes in the empty queue, want none", q.records, q.bytes)
 	}
@@ -45,10 +46,10 @@ func TestQueueFillsExactlyToEitherLimit(t *testing.T) {
 		if q.withdraw(buffered) || !q.withdraw(waiting) {
 			t.Errorf("%+v: want only the part past the limit to be withdrawn", limits)
 		}
-		if b := q.take(2); b.records != 3 || q.records != 0 {
-			t.Errorf("%+v: got %d records to write and %d left, want 3 and 0", limits, b.records, q.records)
+		if b := q.take(); b.count() != 3 || q.records != 0 {
+			t.Errorf("%+v: got %d records to write and %d left, want 3 and 0", limits, b.count(), q.records)
 		}
-		if got := limits.fullBatch(batch{records: 2, bytes: 20}); got != 3 {
+		if got := limits.fitting(2, 20); got != 3 {
 			t.Errorf("%+v: got a full batch of %d records, want 3", limits, got)
 		}
 	}
@@ -59,8 +60,15 @@ func TestQueuePutsASplitPartBackWhole(t *testing.T) {
 	p := partOf(5)
 	want := slices.Clone(p.records)
 	q.add(p)
-	q.putBack(q.take(1))
-	if !slices.Equal(p.records, want) {
-		t.Errorf("got %d records after a failed write, want the same 5 in order", len(p.records))
+	q.halve(q.take(), errors.New("too large"))
+	var got []*kgo.Record
+	var last []bool
+	for q.dropEnded() {
+		written := q.take()[0]
+		got = append(got, written.records...)
+		last = append(last, written.last)
+	}
+	if !slices.Equal(got, want) || !slices.Equal(last, []bool{false, false, true}) {
+		t.Errorf("got %d records in writes that end the part %v, want the same 5 in order, in three writes", len(got), last)
 	}
 }

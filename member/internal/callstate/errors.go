@@ -15,3 +15,13 @@ func IsBlameless(err error) bool {
 	_, ok := errors.AsType[blameless](err)
 	return ok
 }
+
+type permanent struct{ error }
+
+func (p *permanent) Unwrap() []error { return []error{p.error, ErrPermanent} }
+
+// Permanent implements member.Permanent, for an error that is not nil.
+func Permanent(err error) error { return &permanent{err} }
+
+// IsPermanent reports whether a retry cannot fix err.
+func IsPermanent(err error) bool { return errors.Is(err, ErrPermanent) }

@@ -1,0 +1,83 @@
+package sink
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member/internal/callstate"
+	"github.com/groupkit/groupkit/member/internal/meter"
+	"github.com/groupkit/groupkit/member/internal/safecall"
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+// A WriteFunc is the user's function.
+type WriteFunc = func(context.Context, []*kgo.Record) error
+
+// A destination makes, measures and logs the writes of a sink, one at a time.
+type destination struct {
+	function WriteFunc
+	panicked safecall.PanicFunc
+	meter    *meter.Sink
+	writes   callstate.Writes
+	logged   xsync.Throttle
+}
+
+// write writes a batch. fitting is the number of such records in a full one. canceled means that the write
+// failed after one of its acknowledgements had ended, so that err says nothing about the records.
+func (d *destination) write(b batch, fitting int) (canceled bool, err error) {
+	records := b.count()
+	timing := d.meter.Begin(time.Now(), records, fitting)
+	err = d.call(b)
+	ended := slices.ContainsFunc(b, piece.hasEnded)
+	timing.End(time.Now(), meter.Result{Handled: records, Failed: err != nil, Interrupted: ended})
+
+	if err != nil && !ended && d.logged.Allow(err) {
+		b[0].of.ack.LogFailure(records, err)
+	}
+	return err != nil && ended, err
+}
+
+// call calls the user's function, with a context that ends with any of the batch's acknowledgements.
+func (d *destination) call(b batch) error {
+	first := b[0].of.ack.Context()
+	derived, cancel := context.WithCancelCause(first)
+	defer cancel(nil)
+	records := make([]*kgo.Record, 0, b.count())
+	for _, p := range b {
+		records = append(records, p.records...)
+		acked := p.of.ack.Context()
+		stop := context.AfterFunc(acked, func() { cancel(context.Cause(acked)) })
+		defer stop()
+		done := p.of.ack.Busy()
+		defer done()
+		if err := acked.Err(); err != nil { // then the member may not have waited
+			return err
+		}
+	}
+
+	ctx := d.writes.Begin(writeContext{Context: derived, ack: first})
+	copies := callstate.Lend(ctx, records) // the originals may be needed for another write
+	for i := range copies {
+		records[i] = &copies[i]
+	}
+	err := safecall.Run("the sink's write function", d.panicked, func() error { return d.function(ctx, records) })
+	if ctx.Err() != nil || callstate.IsPermanent(err) {
+		d.writes.End(nil)
+	} else {
+		d.writes.End(err)
+	}
+	return err
+}
+
+// A writeContext is the context of a write.
+type writeContext struct {
+	context.Context
+	ack context.Context
+}
+
+// Err implements context.Context. Unlike a derived context, that of an acknowledgement reads the lease's clock.
+func (c writeContext) Err() error { return cmp.Or(c.Context.Err(), c.ack.Err()) }

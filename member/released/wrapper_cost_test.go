@@ -1,0 +1,74 @@
+package released
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member"
+)
+
+// withCheckpoint is a middleware that takes d after each call.
+func (w *world) withCheckpoint(d time.Duration, next member.Handler) member.Handler {
+	return func(ctx context.Context, records []*kgo.Record) error {
+		if err := next(ctx, records); err != nil {
+			return err
+		}
+		return w.save(ctx, d)
+	}
+}
+
+func TestWrapperCostDoesNotMakeAPartitionHandlerFallBehind(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.startPartitions(member.Config{}, w.withCheckpoint(500*time.Millisecond, w.saveEach(10*time.Millisecond)))
+		w.traffic(70, 2*time.Minute)
+		w.wantAllSavedAfter(6 * time.Second)
+	})
+}
+
+func TestWrapperCostAddsATenthToABacklog(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(6000) // a minute of work
+		w.start(member.Config{}, w.withCheckpoint(200*time.Millisecond, w.saveEach(10*time.Millisecond)))
+		w.wantAllSavedAfter(69 * time.Second)
+	})
+}
+
+// Calls of 2 s hold 150 records. A single timeout would stop the member.
+func TestWrapperCostGrowsCallsToHalfOfTheWrappersTimeout(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(3000)
+		handle := withTimeout(4*time.Second, w.withCheckpoint(500*time.Millisecond, w.saveEach(10*time.Millisecond)))
+		w.start(member.Config{Attempts: 1}, func(ctx context.Context, records []*kgo.Record) error {
+			w.wantAtMost("batch size", len(records), 150)
+			return handle(ctx, records)
+		})
+		w.wantAllSavedAfter(44 * time.Second)
+	})
+}
+
+// Half of the timeout would leave Each only 100 ms.
+func TestWrapperCostNeverLeavesEachLessThanHalfASecond(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(1000)
+		handle := w.withCheckpoint(500*time.Millisecond, w.saveEach(10*time.Millisecond))
+		w.start(member.Config{Attempts: 1}, withTimeout(1200*time.Millisecond, handle))
+		w.wantAllSavedAfter(23 * time.Second)
+	})
+}
+
+func TestWrapperCostKeepsCallsWithinHalfOfDrainTimeout(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(1000)
+		handle := w.withCheckpoint(3*time.Second, w.saveEach(100*time.Millisecond))
+		m := w.start(member.Config{}, func(ctx context.Context, records []*kgo.Record) error {
+			w.wantAtMost("batch size", len(records), 45)
+			return handle(ctx, records)
+		})
+		time.Sleep(time.Minute)
+		w.stopWithin(8*time.Second, m, nil)
+		w.wantEqual("committed records", w.committed(), len(w.saved()))
+	})
+}
