@@ -16,7 +16,7 @@ import (
 
 // defaultFaults is FAULTS if it is not set. The top of walks.sh describes each name.
 const defaultFaults = "cut,early,late,load,lost,reject,move,slow,mixed,freeze,grow,reconfigure,followers,crashloop," +
-	"delete,latency,bandwidth,busy,overload,drop,rst,clock"
+	"delete,latency,bandwidth,busy,overload,drop,rst,clock,subscribe"
 
 // hostFaults hit the network of one process for d.
 var hostFaults = map[string]func(h *Host, d time.Duration){
@@ -41,13 +41,14 @@ type selection struct {
 	faults   []string // of hostFaults, greyFaults and clusterFaults
 	episodes []func(*randomRun)
 
-	mixed     bool // some members use KIP-848, and the group converts between the protocols
-	resets    bool // the group's offsets are changed while it runs
-	static    bool // some members have an instance id, and restart
-	topics    bool // members differ in their topics, and a restart may change them
-	traits    bool // the same for traits
-	clocks    bool // processes and producers have wrong wall clocks, and those of processes are set while they run
-	observers bool // some processes of an election are not candidates
+	mixed      bool // some members use KIP-848, and the group converts between the protocols
+	resets     bool // the group's offsets are changed while it runs
+	static     bool // some members have an instance id, and restart
+	topics     bool // members differ in their topics, and a restart may change them
+	traits     bool // the same for traits
+	subscribes bool // running members add and remove a topic
+	clocks     bool // processes and producers have wrong wall clocks, and those of processes are set while they run
+	observers  bool // some processes of an election are not candidates
 }
 
 func selectFaults(names string, seed uint64, load workload) (selection, error) {
@@ -71,6 +72,8 @@ func selectFaults(names string, seed uint64, load workload) (selection, error) {
 			if seed%3 != 0 { // the other runs have more of the other faults
 				s.faults = append(s.faults, name)
 			}
+		case "subscribe":
+			s.subscribes = load.kind != "Elect"
 		case "static":
 			s.static = true
 		case "reconfigure":

@@ -44,17 +44,18 @@ type processConfig struct {
 // A runProcess is a process of a randomized run.
 type runProcess struct {
 	processConfig
-	host      *Host
-	client    *kgo.Client // nil in an election
-	member    *Member     // with Run
-	controls  *controls
-	leading   func() bool
-	owns      func(topic string, partition int32) bool
-	close     func(context.Context) error
-	stopping  atomic.Bool
-	crashed   atomic.Bool // it was cut off before it was stopped; the end of the faults can end the cut
-	ran       atomic.Bool // a partition handler was called
-	succeeded atomic.Bool // a handler call returned nil, with a live context
+	configured []string // the topics at its start
+	host       *Host
+	client     *kgo.Client // nil in an election
+	member     *Member     // with Run
+	controls   *controls
+	leading    func() bool
+	owns       func(topic string, partition int32) bool
+	close      func(context.Context) error
+	stopping   atomic.Bool
+	crashed    atomic.Bool // it was cut off before it was stopped; the end of the faults can end the cut
+	ran        atomic.Bool // a partition handler was called
+	succeeded  atomic.Bool // a handler call returned nil, with a live context
 
 	deferring member.Handler // nil unless it uses Defer or Sink
 
@@ -99,6 +100,27 @@ func (w *randomRun) subscribe(config *processConfig) {
 	}
 }
 
+// changeTopics makes a running process add the second topic, or remove it.
+func (w *randomRun) changeTopics(p *runProcess) {
+	topic := runTopics[1]
+	lacksRetries := w.retries && !slices.Contains(p.configured, topic)
+	if lacksRetries || p.traits.MaxPartitions > 0 { // it could be the only subscriber
+		return
+	}
+	defer p.host.useClock()()
+	changed := append(w.retryTopics(topic), topic)
+	if slices.Contains(p.topics, topic) {
+		w.t.Logf("%s removes the topics %v", p.host.Name, changed)
+		p.client.PurgeTopicsFromConsuming(changed...)
+		p.topics = runTopics[:1]
+	} else {
+		w.t.Logf("%s adds the topics %v", p.host.Name, changed)
+		p.client.AddConsumeTopics(changed...)
+		p.topics = runTopics
+	}
+	w.resubscribed++
+}
+
 // subscribed returns the topics that running processes subscribe to.
 func (w *randomRun) subscribed() []string {
 	if slices.ContainsFunc(w.processes, func(p *runProcess) bool { return len(p.topics) > 1 }) {
@@ -118,7 +140,7 @@ func (w *randomRun) leader() *runProcess {
 // start starts a process on a new host.
 func (w *randomRun) start(config processConfig) *runProcess {
 	w.started++
-	p := &runProcess{processConfig: config, host: w.c.Host(fmt.Sprint("p", w.started)), controls: newControls()}
+	p := &runProcess{processConfig: config, configured: config.topics, host: w.c.Host(fmt.Sprint("p", w.started)), controls: newControls()}
 	w.t.Logf("%s starts: %s", p.host.Name, config)
 	w.health.started(p)
 	if w.clocks {

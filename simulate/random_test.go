@@ -67,24 +67,25 @@ type randomRun struct {
 	selection
 
 	// Only the run's goroutine changes these fields.
-	styles      *rand.Rand // draws handler styles, without affecting the faults of a seed
-	processes   []*runProcess
-	started     int
-	last        *runProcess // the target of the last step
-	leaving     sync.WaitGroup
-	reset       int                      // number of resets started
-	calm        bool                     // no faults are injected
-	spared      *runProcess              // if set, no fault hits this process or the cluster
-	thaw        func()                   // thaws the frozen broker; nil if there is none
-	grown       time.Time                // when a topic last grew
-	removed     int                      // members removed by removeDead
-	deleted     int                      // how often the group was deleted
-	checks      int                      // number of liveness checks
-	slowest     time.Duration            // the slowest recovery in these checks
-	paused      int                      // calls of Pause
-	resumes     []func()                 // end the pauses
-	plainClient *plainClient             // nil while none runs
-	still       map[standstill]time.Time // when each standstill began; see checkProgress
+	styles       *rand.Rand // draws handler styles, without affecting the faults of a seed
+	processes    []*runProcess
+	started      int
+	last         *runProcess // the target of the last step
+	leaving      sync.WaitGroup
+	reset        int                      // number of resets started
+	calm         bool                     // no faults are injected
+	spared       *runProcess              // if set, no fault hits this process or the cluster
+	thaw         func()                   // thaws the frozen broker; nil if there is none
+	grown        time.Time                // when a topic last grew
+	removed      int                      // members removed by removeDead
+	deleted      int                      // how often the group was deleted
+	checks       int                      // number of liveness checks
+	slowest      time.Duration            // the slowest recovery in these checks
+	resubscribed int                      // changes of a running member's topics
+	paused       int                      // calls of Pause
+	resumes      []func()                 // end the pauses
+	plainClient  *plainClient             // nil while none runs
+	still        map[standstill]time.Time // when each standstill began; see checkProgress
 
 	health      *leaderHealth
 	conversions *conversions
@@ -201,6 +202,9 @@ func (w *randomRun) report(took time.Duration) {
 	if w.resets {
 		parts = append(parts, fmt.Sprintf("%d resets that moved %d offsets", w.reset, w.c.ledger.resets))
 	}
+	if w.subscribes {
+		parts = append(parts, fmt.Sprintf("%d topic changes", w.resubscribed))
+	}
 	if w.clocks {
 		parts = append(parts, "wrong clocks")
 	}
@@ -276,6 +280,9 @@ func (w *randomRun) step() {
 	}
 	if w.observes && len(w.processes) > 0 && w.roll(3) == 0 {
 		w.processes[w.roll(len(w.processes))].member.SetObserveOnly(w.roll(2) == 0)
+	}
+	if w.subscribes && len(w.processes) > 0 && w.roll(6) == 0 {
+		w.changeTopics(w.processes[w.roll(len(w.processes))])
 	}
 	w.checkStarting()
 	switch {
