@@ -6,8 +6,24 @@
 //	         load notes ──► costs ─┴► member speeds ─► weights, capacities ─► Weigh
 //	Check: a member at risk ─► Proposal.Plan: a dry run with a gain ─► Decide ─► rebalance
 //
-// Weights and capacities are fractions of a typical member, so a member's utilization is
-// its total weight divided by its capacity. A [Policy] guarantees that:
+// # The model
+//
+// A member is a server with a number of slots, each of which runs one handler call. Load is
+// measured in typical members:
+//
+//	rate         the offsets that a partition gains per second
+//	cost         the seconds for which one offset occupies a whole typical member
+//	weight       rate × cost: the typical members that the partition keeps busy
+//	capacity     the typical members that a member is worth
+//	utilization  a member's total weight / its capacity; above 1, it falls behind
+//
+// For example, 100 records per second that take 8 ms each in one of 4 slots have a cost of
+// 2 ms and a weight of 0.2. Rates and costs are estimates with independent errors, so a
+// weight has a variance, and the variances of a member's partitions add up.
+//
+// # Guarantees
+//
+// A [Policy] guarantees that:
 //
 //   - It proposes nothing unless a member with a limit on its concurrency is at risk, by
 //     more than the measurement error: for about 10 s if its demand exceeds its

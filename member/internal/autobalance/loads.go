@@ -11,6 +11,12 @@ import (
 	"github.com/groupkit/groupkit/member/internal/meter"
 )
 
+// measure evaluates the model in the package documentation: it turns rates and costs into a demand for each
+// partition, and sums the demands of each member. apply then derives the assignor's input, in which a
+// partition weighs
+//
+//	measured weight + room to catch up on its backlog + padding
+
 const (
 	// minPlanned is the mean utilization up to which all weights are padded equally. A quiet group is
 	// then balanced mostly by count, and its noise moves nothing.
@@ -23,6 +29,15 @@ const (
 	// the partition's weight, so that the plan still fits when the backlog is gone.
 	catchUpTime = 180
 	maxCatchUp  = 0.1
+
+	// excessCertainty is the standard errors by which a weight is lowered before it counts as too much for a member.
+	excessCertainty = 2
+	// noiseMargin is how many times their variance the weights of a topic must scatter to count as unequal.
+	noiseMargin = 2
+	// A member's costs drift if its load at the current and at the settled costs differs by more than both of
+	// these fractions, plus the measurement error.
+	driftOfLoad     = 0.12
+	driftOfCapacity = 0.05
 )
 
 // unknownCold is assumed until a move has been measured.
@@ -87,25 +102,10 @@ func (p *Policy) measure(g assign.Group, owned assign.Assignment) *loads {
 		for n := range min(len(demands), len(known[i])) {
 			part := &known[i][n]
 			cost := costs[i][n]
-			r, rate := part.report, rates[n]
-			d := demand{weight: rate * cost, variance: variances[n]*square(cost) + square(rate*cost*r.err)}
-			most := largest // a partition cannot be split, so it uses no more than one member or one slot
-			if r.cost > 0 && !r.keyed && r.limit != memberbytes.SuspectedLimit {
-				most /= s.slotsOf(r)
-			}
-			if r.cost > 0 && (!r.keyed || r.limit == memberbytes.KnownLimit) {
-				least := d.weight - 2*math.Sqrt(d.variance)
-				d.excess = least / most
-				if !r.keyed && r.limit == memberbytes.NoLimit { // then a slow owner keeps it
-					d.excess = least / cost * r.cost
-				}
-			}
-			if d.weight > most {
-				d.variance *= square(most / d.weight)
-				d.weight = most
-			}
-			d.catchUp = persistence * min(max(part.lag()-rate*p.usualLag, 0)*cost/catchUpTime, maxCatchUp*d.weight)
-			d.most = most
+			rate := rates[n]
+			d := newDemand(part.report, rate, variances[n], cost, s.mostServed(part.report, largest))
+			unusualLag := max(part.lag()-rate*p.usualLag, 0)
+			d.catchUp = persistence * min(unusualLag*cost/catchUpTime, maxCatchUp*d.weight)
 			d.cold = part.cold
 			if p.waits(part) {
 				d.backlog = p.backlog(part) * cost
@@ -134,6 +134,35 @@ func (p *Policy) measure(g assign.Group, owned assign.Assignment) *loads {
 		p.sum(m, id, owned[id], l.topics, byName)
 	}
 	return l
+}
+
+// mostServed returns the weight that the largest member can serve of one partition. A partition cannot be
+// split, so it uses no more than one member or one slot.
+func (s *speeds) mostServed(r report, largest float64) float64 {
+	usesOneSlot := r.cost > 0 && !r.keyed && r.limit != memberbytes.SuspectedLimit
+	if usesOneSlot {
+		return largest / s.slotsOf(r)
+	}
+	return largest
+}
+
+// newDemand returns the demand of a partition without its backlog. The weight is capped at most.
+func newDemand(r report, rate, rateVariance, cost, most float64) demand {
+	d := demand{weight: rate * cost, most: most}
+	d.variance = rateVariance*square(cost) + square(d.weight*r.err)
+	isBounded := !r.keyed || r.limit == memberbytes.KnownLimit
+	if r.cost > 0 && isBounded {
+		least := d.weight - excessCertainty*math.Sqrt(d.variance)
+		d.excess = least / most
+		if !r.keyed && r.limit == memberbytes.NoLimit { // then a slow owner keeps it
+			d.excess = least / cost * r.cost
+		}
+	}
+	if d.weight > most {
+		d.variance *= square(most / d.weight)
+		d.weight = most
+	}
+	return d
 }
 
 // measureMembers adds the members and their capacities to l, and returns the largest capacity.
@@ -230,7 +259,9 @@ func fillUnknown(demands []demand, parts []partition) {
 
 // sum computes the load of a member from that of its partitions.
 func (p *Policy) sum(m *memberLoad, id string, owned []assign.TopicPartitions, demands map[string][]demand, costs map[string][]float64) {
-	var variance, current, settled, noise float64
+	var variance float64
+	var current, settled float64 // the weight that the member has measured itself, at its latest and its average costs
+	var noise float64            // the variance of current
 	var active, troubled int
 	for _, tp := range owned {
 		parts := p.topics[tp.Topic]
@@ -254,7 +285,7 @@ func (p *Policy) sum(m *memberLoad, id string, owned []assign.TopicPartitions, d
 			case p.isStuck(part) || part.failing:
 				active++
 				troubled++
-			case part.rate.Value()*p.commitWindow >= 1:
+			case part.rate.Value()*p.commitWindow >= 1: // a commit is expected
 				active++
 			}
 			if r := part.report; r.writer == id {
@@ -265,10 +296,12 @@ func (p *Policy) sum(m *memberLoad, id string, owned []assign.TopicPartitions, d
 		}
 	}
 	m.err = math.Sqrt(variance) / m.capacity
-	tolerance := max(0.12*min(current, settled), 0.05*m.capacity) + math.Sqrt(noise)
+	tolerance := max(driftOfLoad*min(current, settled), driftOfCapacity*m.capacity) + math.Sqrt(noise)
 	m.drifts = m.limit != memberbytes.NoLimit && math.Abs(current-settled) > tolerance
-	m.unhealthy = 2*troubled > active
+	m.unhealthy = isMajority(troubled, active)
 }
+
+func isMajority(part, all int) bool { return 2*part > all }
 
 // sharingBacklogs returns a copy of l whose weights leave room to clear all backlogs at the same time.
 func (l *loads) sharingBacklogs() *loads {
@@ -278,7 +311,8 @@ func (l *loads) sharingBacklogs() *loads {
 			backlog += d.backlog
 		}
 	}
-	seconds := max(backlog/(l.total*(1-l.mean)), catchUpTime)
+	spare := l.total * (1 - l.mean)
+	seconds := max(backlog/spare, catchUpTime)
 	shared := *l
 	shared.topics = make(map[string][]demand, len(l.topics))
 	for name, demands := range l.topics {
@@ -299,7 +333,8 @@ func (l *loads) apply(g assign.Group, owned assign.Assignment) assign.Group {
 	for _, t := range g.Topics {
 		partitions += int(t.Partitions)
 	}
-	padding := max(minPlanned-l.mean, minPadding*l.mean) * l.total / float64(max(partitions, 1))
+	addedUtilization := max(minPlanned-l.mean, minPadding*l.mean)
+	padding := addedUtilization * l.total / float64(max(partitions, 1))
 	for i := range g.Topics {
 		t := &g.Topics[i]
 		t.Weights = weights(l.topics[t.Name], padding)
@@ -318,9 +353,14 @@ func (l *loads) apply(g assign.Group, owned assign.Assignment) assign.Group {
 			}
 		}
 	}
-	if len(unhealthy) == 0 || 2*len(unhealthy) > len(g.Members) { // if most fail, the cause is not in the members
+	if len(unhealthy) == 0 || isMajority(len(unhealthy), len(g.Members)) { // if most fail, the cause is not in the members
 		return g
 	}
+	return spareUnhealthy(g, owned, unhealthy, partitions)
+}
+
+// spareUnhealthy returns g with constraints that keep the members at the given indexes from gaining partitions.
+func spareUnhealthy(g assign.Group, owned assign.Assignment, unhealthy []int, partitions int) assign.Group {
 	spared := g
 	spared.Members = slices.Clone(g.Members)
 	for _, i := range unhealthy {
@@ -353,7 +393,7 @@ func weights(demands []demand, padding float64) []float64 {
 	}
 	for _, d := range demands {
 		scatter += square(d.weight - mean)
-		noise += 2 * d.variance
+		noise += noiseMargin * d.variance
 	}
 	list := make([]float64, len(demands))
 	for n, d := range demands {

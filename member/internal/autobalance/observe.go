@@ -9,6 +9,11 @@ import (
 	"github.com/groupkit/groupkit/member/internal/meter"
 )
 
+// The leader learns the model's inputs from periodic readings. A partition's rate is the growth of its end
+// offset. Its cost comes from the note that its owner writes into the commit metadata. A note also has the
+// owner's view of the rate, which only seeds a new leader's estimate. When a partition moves, its costs
+// on the two owners form a link, which tells a slow member from an expensive partition.
+
 // A Reading is the state of a group's partitions, by topic and partition number.
 type Reading map[string][]Sample
 
@@ -20,15 +25,20 @@ type Sample struct {
 	Delayed   bool   // records wait on purpose, as in a retry topic
 }
 
-// A note is the load that a partition's owner writes into its commit metadata. Durations are in seconds, and
-// times are in seconds since the policy's first reading.
+// Durations are in seconds, and times are in seconds since the policy's first reading. An exposure is the
+// time of observation that an estimate is worth.
 const (
 	staleNote     = 60   // the age from which a note's rate is outdated
 	seedExposure  = 100  // how much a note's rate is trusted
+	guessExposure = 1    // how much a rate that is derived from lag is trusted
 	doubtExposure = 10   // how much a rate is trusted after the traffic has shifted
 	settling      = 30   // the time constant of partition.settled
 	linkLearning  = 180  // how long after a move the new owner's reports update a link
 	linkLifetime  = 3600 // how long after a move a link is kept
+
+	minRateSpan = 1                // between two end offsets that yield a rate
+	converging  = 2 * settling     // how long a new owner's cost is taken without averaging
+	maxLinkGap  = 2 * linkLearning // between the notes of two owners whose costs are comparable
 )
 
 // A partition is what the leader knows about one partition.
@@ -135,7 +145,7 @@ func (p *partition) addOffsets(now float64, s Sample) (changed bool) {
 		p.span = 0
 		p.end = s.End
 		p.endAt = now
-	case seconds >= 1:
+	case seconds >= minRateSpan:
 		changed = p.rate.Add(float64(s.End-p.end), seconds, seconds)
 		p.latest = float64(s.End-p.end) / seconds
 		p.span = seconds
@@ -176,7 +186,7 @@ func (p *partition) addNote(at time.Time, now, elapsed float64, s Sample) {
 		return
 	}
 	if !p.rate.Known() && age > staleNote && s.End >= 0 {
-		p.rate.Seed(p.lag()/age, 1) // the partition is idle or stuck, or the group was down
+		p.rate.Seed(p.lag()/age, guessExposure) // the partition is idle or stuck, or the group was down
 	} else if !p.rate.Known() && note.Rate > 0 {
 		p.rate.Seed(note.Rate, seedExposure)
 	}
@@ -203,15 +213,17 @@ func (p *partition) addReport(now, elapsed float64, note memberbytes.Load, write
 		p.since = now
 		p.link = nil
 		knowsBothWriters := p.report.writer != "" && r.writer != ""
-		if knowsBothWriters && r.noted-p.report.noted < 2*linkLearning {
+		if knowsBothWriters && r.noted-p.report.noted < maxLinkGap {
 			p.link = &link{from: p.report, at: now}
 		}
 	}
 	p.report = r
-	if now < p.since+2*settling { // a new estimate is still converging
-		p.settled = r.cost / r.slots
+	memberSeconds := r.cost / r.slots
+	if now < p.since+converging {
+		p.settled = memberSeconds
 	}
-	p.settled += (r.cost/r.slots - p.settled) * (1 - math.Exp(-elapsed/settling))
+	weight := 1 - math.Exp(-elapsed/settling)
+	p.settled += (memberSeconds - p.settled) * weight
 	switch {
 	case p.link == nil:
 	case now < p.link.at+linkLearning:

@@ -9,14 +9,29 @@ import (
 	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
+// The meter times steps: handler calls, or parts of a call that takes one record at a time. A step's
+// duration is service plus waiting for a slot, and only service is cost. The number of slots is unknown, so
+// the meter computes each step's service under every model in limit.go:
+//
+//	unlimited          the whole duration
+//	k slots, queueing  the time since the step became one of the k oldest in flight
+//	k slots, sharing   the duration, of which a second with n calls running counts as min(k, n)/n
+//
+// The limit chooses the model that fits best, and the partition is charged that model's service.
+
 const (
-	// maxTimed is how many steps are timed in each second, besides two for each running call.
-	maxTimed = 2000
+	// maxTimed is how many steps are timed in each second, besides timedPerCall for each running call.
+	maxTimed     = 2000
+	timedPerCall = 2
 	// longStep is the duration from which a step counts even if other calls were not timed.
 	longStep = 0.25
-	// minStep is how many seconds of records a step of a call should cover.
-	minStep   = 0.002
-	maxStride = 1 << 16
+	// minTimedPercent of the running calls must be timed for a shorter step to count.
+	minTimedPercent = 90
+	// A step should take between minStep and maxStep seconds. The stride is its number of records.
+	minStep    = 0.002
+	targetStep = 2 * minStep
+	maxStep    = 4 * minStep
+	maxStride  = 1 << 16
 	// saturation is the fraction of its slots from which a member counts as always busy.
 	saturation = 0.9
 )
@@ -85,7 +100,9 @@ func (m *Meter) advance(now float64) {
 		}
 	}
 	if len(m.flight) > 0 || m.timed < maxTimed { // otherwise calls may run without being timed
-		m.busy += (min(float64(len(m.flight))/float64(m.limit.slots), 1) - m.busy) * min((now-m.now)/recentSeconds, 1)
+		inUse := min(float64(len(m.flight))/float64(m.limit.slots), 1)
+		weight := min((now-m.now)/recentSeconds, 1)
+		m.busy += (inUse - m.busy) * weight
 	}
 	m.now = now
 	if now >= m.second+1 {
@@ -100,7 +117,7 @@ func (m *Meter) advance(now float64) {
 func (m *Meter) enter(c *Call, handled int) {
 	running := int(m.running.Load())
 	m.timed++
-	if m.timed >= maxTimed+2*running {
+	if m.timed >= maxTimed+timedPerCall*running {
 		m.resume.Store(int64((m.second + 1) * float64(time.Second)))
 	}
 	if n := len(m.shared); c.shared == nil {
@@ -112,7 +129,8 @@ func (m *Meter) enter(c *Call, handled int) {
 	c.handled = handled
 	c.began = m.now
 	c.inFlight = len(m.flight)
-	c.partial = m.resumed && 10*c.inFlight < 9*running
+	manyUntimed := 100*c.inFlight < minTimedPercent*running
+	c.partial = m.resumed && manyUntimed
 	m.resumed = c.partial
 	copy(c.shared, m.shared)
 	for i, slots := range m.limit.counts {
@@ -123,9 +141,10 @@ func (m *Meter) enter(c *Call, handled int) {
 	}
 }
 
-// leave ends a step, and computes how long it was served according to each model.
-func (m *Meter) leave(c *Call, r Result) {
-	position := slices.Index(m.flight, c)
+// release removes a step from flight, and passes its slot on. It sets m.service to the step's service under
+// each model, and returns how many older steps are in flight.
+func (m *Meter) release(c *Call) (position int) {
+	position = slices.Index(m.flight, c)
 	m.flight = slices.Delete(m.flight, position, position+1)
 	l := &m.limit
 	m.service[unlimited] = m.now - c.began
@@ -143,7 +162,13 @@ func (m *Meter) leave(c *Call, r Result) {
 		m.service[l.queueing(0)] = m.now - max(c.began, m.ended)
 		m.ended = m.now
 	}
+	return position
+}
 
+// leave ends a step, and reports it to the limit and the partition.
+func (m *Meter) leave(c *Call, r Result) {
+	position := m.release(c)
+	l := &m.limit
 	p := c.partition
 	records := r.Handled - c.handled
 	if r.Interrupted {
@@ -158,8 +183,8 @@ func (m *Meter) leave(c *Call, r Result) {
 	case !r.Single:
 	case took < minStep && records >= int(stride):
 		p.stride.Store(min(2*stride, maxStride))
-	case took > 4*minStep:
-		p.stride.Store(int32(max(float64(records)*2*minStep/took, 1)))
+	case took > maxStep:
+		p.stride.Store(int32(max(float64(records)*targetStep/took, 1)))
 	}
 	if c.partial && took < longStep { // the models did not see the calls that it may have waited for
 		return
