@@ -13,6 +13,7 @@ import (
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 )
 
@@ -32,9 +33,10 @@ func TestCombinedFeaturesKeepTheLimitAndConverge(t *testing.T) {
 				t.Fatalf("got the follow-ups %v after 100 steps without a failure, want none", g.adopted.FollowUps(time.Second))
 			}
 			g.wantConverged()
+			seen["fallbacks"] += len(g.eventsOf(events.Fallback))
 		})
 	}
-	for _, what := range []string{"Weights", "the assignor", "OnPlan", "holds", "refusals", "handovers", "paced steps"} {
+	for _, what := range []string{"fallbacks", "holds", "refusals", "handovers", "paced steps"} {
 		randomtest.Showed(t, what, seen[what], 20)
 	}
 }
@@ -92,12 +94,9 @@ func newRandomGroup(t *testing.T, random *rand.Rand, seen map[string]int) *rando
 
 // fail injects the current fault of a callback.
 func (g *randomGroup) fail(callback string) error {
-	fault := g.faults[callback]
-	if fault == works {
+	switch g.faults[callback] {
+	case works:
 		return nil
-	}
-	g.seen[callback]++
-	switch fault {
 	case panics:
 		panic(errUnavailable)
 	case timesOut:
@@ -205,6 +204,7 @@ func (g *randomGroup) step() (moves int) {
 	}
 	if slices.Contains([]callbackFault{g.faults["Weights"], g.faults["the assignor"], g.faults["OnPlan"]}, timesOut) {
 		time.Sleep(settings.Session) // until the call has returned
+		synctest.Wait()
 	}
 	return moves
 }
