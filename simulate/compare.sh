@@ -13,6 +13,7 @@
 #   RESULTS  a file that gets a line for each seed; the summary covers all its lines. The output of a
 #            failed seed is saved as RESULTS.SEED.
 set -euo pipefail
+source "$(dirname "$0")/linux.sh"
 count=${SEEDS:-} default_count=20
 flags=(-test.run 'TestNeverWorseThanKgo$' -strict=false -subject "${SUBJECT:-member}" -phase "${PHASE:-0}")
 source "$(dirname "$0")/seeds.sh"

@@ -69,7 +69,7 @@ func startJava(args ...string) (*java, error) {
 	}, args...)...)
 	cmd.Stderr = os.Stderr
 	var in, out [2]int
-	if err := errors.Join(syscall.Pipe2(in[:], syscall.O_CLOEXEC), syscall.Pipe2(out[:], syscall.O_CLOEXEC)); err != nil {
+	if err := errors.Join(openPipe(&in), openPipe(&out)); err != nil {
 		return nil, err
 	}
 	stdin, stdout := os.NewFile(uintptr(in[0]), "stdin"), os.NewFile(uintptr(out[1]), "stdout")
@@ -77,6 +77,18 @@ func startJava(args ...string) (*java, error) {
 	defer stdout.Close()
 	cmd.Stdin, cmd.Stdout = stdin, stdout
 	return &java{in: pipe(in[1]), out: bufio.NewReader(pipe(out[0])), cmd: cmd}, cmd.Start()
+}
+
+// openPipe opens a blocking pipe that child processes do not inherit. macOS lacks syscall.Pipe2.
+func openPipe(ends *[2]int) error {
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	if err := syscall.Pipe(ends[:]); err != nil {
+		return err
+	}
+	syscall.CloseOnExec(ends[0])
+	syscall.CloseOnExec(ends[1])
+	return nil
 }
 
 // close stops the process, unless it is shared.

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"runtime"
 	"testing"
 )
 
@@ -13,6 +14,10 @@ func TestMain(m *testing.M) {
 }
 
 func run(m *testing.M) int {
+	if runtime.GOOS != "linux" {
+		fmt.Println("skipped, because the simulations run only on Linux")
+		return 0
+	}
 	folder := os.Getenv("GROUPKIT_SIMULATE") // test.sh sets it
 	if folder == "" {
 		fmt.Fprintln(os.Stderr, "these tests need Kafka's coordinator: run `make simulate`, or `simulate/test.sh -run NAME`")

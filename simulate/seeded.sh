@@ -4,7 +4,7 @@
 # `go build -overlay`, and fails if this version of Go lacks a line that it edits.
 set -euo pipefail
 source=$(go env GOROOT)/src
-folder=$1/runtime-$(cat "$(go env GOROOT)/VERSION" "$0" | sha256sum | cut -c1-12)
+folder=$1/runtime-$(cat "$(go env GOROOT)/VERSION" "$0" - <<<"$source" | sha256sum | cut -c1-12)
 if [ -e "$folder/overlay.json" ]; then
   echo "$folder/overlay.json"
   exit
@@ -13,7 +13,7 @@ rm -rf "$folder" && mkdir -p "$folder"/{runtime,context,time}
 
 # edit FILE OLD NEW replaces the only occurrence of OLD.
 edit() {
-  [ -e "$folder/$1" ] || cp "$source/$1" "$folder/$1"
+  [ -e "$folder/$1" ] || cat "$source/$1" >"$folder/$1" # cp would keep a read-only mode
   local text
   text=$(cat "$folder/$1")
   if [ "$(grep -cF -- "$2" "$folder/$1")" != 1 ]; then

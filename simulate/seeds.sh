@@ -15,10 +15,17 @@ runs=$(wc -l <<<"$seeds")
 [ -z "${EVENTS:-}" ] || flags+=(-events -test.v)
 
 built=$(./build.sh)
+# Go refuses an overlay of files in the module cache, where downloaded toolchains are. A link gives them another path.
+toolchain=$(go env GOROOT)
+if [[ $toolchain = "$(go env GOMODCACHE)"/* ]]; then
+  ln -sf "$toolchain" "$built/"
+  export GOROOT=$built/${toolchain##*/} GOTOOLCHAIN=local
+  export PATH=$GOROOT/bin:$PATH
+fi
 overlay=$(./seeded.sh "$built")
 # A private copy, so that a concurrent build does not affect a long run.
 cp -r "$built/classes" "$work/classes"
-go test -c -tags synctests,seeded -overlay "$overlay" -o "$work/run" .
+go test -c -vet=off -tags synctests,seeded -overlay "$overlay" -o "$work/run" .
 
 # A run and its coordinators share a CPU: they take turns, and a wake-up across CPUs takes longer than
 # most requests. The CPUs are shuffled, so that concurrent invocations spread out.
