@@ -154,8 +154,8 @@ func heartbeatAs(t *T, h *Host, k *Hooked) {
 	}
 }
 
-// Kafka fails the pending JoinGroup requests of a group that it converts to KIP-848, and kgo then gives up
-// its partitions. The term ends with ErrLost instead of ErrLeaderless.
+// Kafka fails the pending JoinGroup requests of a group that it converts to KIP-848. With franz-go 1.22.4 the leader
+// then loses its partitions, and its term ends with ErrLost. Later versions repeat the request, and it ends with ErrLeaderless.
 func TestAGroupIsConvertedWhileItsLeaderJoins(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		c.Produce("t", time.Second)
@@ -169,8 +169,10 @@ func TestAGroupIsConvertedWhileItsLeaderJoins(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		converts := c.Host("kip848").Join(member.Config{GroupProtocol: member.ConsumerProtocol}, nil)
 		time.Sleep(time.Second)
-		if end := lastOf(leader, member.EventResigned); !endedByConversion(c, end) {
-			t.Errorf("the term ended with %v at %s, want ErrLost and REBALANCE_IN_PROGRESS at the conversion", end.Err, end.Time)
+		end := lastOf(leader, member.EventResigned)
+		rejoined := errors.Is(end.Err, member.ErrLeaderless) && lostNothing(leader)
+		if !rejoined && !endedByConversion(c, end) {
+			t.Errorf("the term ended with %v at %s, want ErrLeaderless without lost partitions, or ErrLost and REBALANCE_IN_PROGRESS at the conversion", end.Err, end.Time)
 		}
 		awaitOwned(t, 1, leader, follower, third, converts)
 		time.Sleep(time.Minute)
@@ -187,13 +189,16 @@ func endedByConversion(c *Cluster, resigned member.Event) bool {
 	return lostInJoin(resigned) && resigned.Time.Sub(converted).Abs() < time.Second
 }
 
+// lostNothing reports whether the member has never lost its partitions.
+func lostNothing(m *Member) bool { return lastOf(m, member.EventLost).Time.IsZero() }
+
 // lostInJoin reports whether a term ended because the leader's JoinGroup got REBALANCE_IN_PROGRESS.
 func lostInJoin(resigned member.Event) bool {
 	return errors.Is(resigned.Err, member.ErrLost) && errors.Is(resigned.Err, kerr.RebalanceInProgress)
 }
 
 // Kafka fails the pending JoinGroup requests before it checks whether it can convert the group. So a KIP-848 member
-// interrupts a rebalance even if it is rejected.
+// interrupts a rebalance even if it is rejected. After 1.22.4, franz-go repeats the request, and the term continues.
 func TestARejectedKIP848MemberInterruptsARebalance(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		cfg := member.Config{HooksConfig: member.HooksConfig{Announce: true}}
@@ -209,8 +214,10 @@ func TestARejectedKIP848MemberInterruptsARebalance(t *testing.T) {
 			t.Fatal("the KIP-848 member joined, want it rejected")
 		}
 		time.Sleep(time.Second)
-		if end := lastOf(leader, member.EventResigned); !lostInJoin(end) {
-			t.Errorf("the term ended with %v, want ErrLost and REBALANCE_IN_PROGRESS", end.Err)
+		end := lastOf(leader, member.EventResigned)
+		rejoined := end.Time.IsZero() && leader.Leading() && lostNothing(leader)
+		if !rejoined && !lostInJoin(end) {
+			t.Errorf("the term ended with %v, want it to continue without lost partitions, or ErrLost and REBALANCE_IN_PROGRESS", end.Err)
 		}
 		await(t, "the group recovers", func() (bool, string) {
 			owned := len(leader.Partitions()) + len(follower.Partitions()) + len(third.Partitions())
