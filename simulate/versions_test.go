@@ -16,11 +16,15 @@ import (
 )
 
 // releasedCommits each have an archive in testdata/versions, because a checkout may lack the
-// history. It holds package member and the packages that it imports, without their tests.
-var releasedCommits = []string{"153a1e2", "59eaf87", "b3276e33", "55ba338f"}
+// history. It holds package member and the packages that it imports, without their tests. The latest
+// release comes last; the others are mixed in only by `make full`.
+var releasedCommits = []string{"153a1e2", "59eaf87", "b3276e33", "55ba338f", "be254bb6"}
 
 // statelessCommits are the releases without RunPartitions, warm-ups, JoinData and Plan.Data.
 var statelessCommits = releasedCommits[:2]
+
+// commitsWithoutTransact are the releases without package transact.
+var commitsWithoutTransact = releasedCommits[:3]
 
 // During a deploy, members of two versions share a group, and either may lead. Each release is
 // unpacked as a module with its own path, so that one binary can import all of them. That needs
@@ -66,6 +70,7 @@ func TestMembersOfTwoVersionsShareAGroup(t *testing.T) {
 		import "github.com/groupkit/groupkit/internal/memberbytes"
 		var ReadFence, RestoreNotes, ParsePauseNote = memberbytes.ReadFence, memberbytes.RestoreNotes, memberbytes.ParsePauseNote`
 
+	mixed := sized(releasedCommits[len(releasedCommits)-1:], releasedCommits)
 	mod := read("go.mod")
 	added := map[string]string{filepath.Join(here, "together_test.go"): filepath.Join(here, "testdata/versions/together_test.go")}
 	added[filepath.Join(here, "together_transact_test.go")] = filepath.Join(here, "testdata/versions/transact_test.go")
@@ -76,12 +81,19 @@ func TestMembersOfTwoVersionsShareAGroup(t *testing.T) {
 		}
 		write(shared, commit+"/go.mod", "module "+module+"\n\ngo 1.26.0\n") // it uses today's franz-go
 		mod += fmt.Sprintf("\nrequire %s v0.0.0\nreplace %[1]s => %s\n", module, filepath.Join(shared, commit))
+		if !slices.Contains(mixed, commit) {
+			continue // only the packages that a test imports are compiled
+		}
 		adapt := func(name string) {
 			adapter := name + commit + "_test.go"
 			added[filepath.Join(here, adapter)] = write(shared, adapter, strings.ReplaceAll(read("testdata/versions/"+name+"_test.go"), "COMMIT", commit))
 		}
-		if adapt("release"); !slices.Contains(statelessCommits, commit) {
+		adapt("release")
+		if !slices.Contains(statelessCommits, commit) {
 			adapt("stateful")
+		}
+		if !slices.Contains(commitsWithoutTransact, commit) {
+			adapt("transact_release")
 		}
 	}
 	overlay, err := json.Marshal(map[string]map[string]string{"Replace": added})
@@ -90,11 +102,11 @@ func TestMembersOfTwoVersionsShareAGroup(t *testing.T) {
 	}
 	write(private, "go.sum", read("go.sum"))
 	output, err := exec.Command("go", "test", "-mod=mod", "-modfile="+write(private, "go.mod", mod), "-overlay="+write(private, "overlay.json", string(overlay)),
-		"-tags=synctests", "-count=1", "-timeout=15m", "-v", "-run=^TestTogether", ".").CombinedOutput()
+		"-tags=synctests", "-vet=off", "-count=1", "-timeout=15m", "-v", "-run=^TestTogether", ".").CombinedOutput()
 	if t.Logf("%s", output); err != nil {
 		t.Fatal(err)
 	}
-	for _, commit := range releasedCommits {
+	for _, commit := range mixed {
 		want := "--- PASS: TestTogether/" + commit + " "
 		if !slices.Contains(statelessCommits, commit) {
 			want = "--- PASS: TestTogether/" + commit + "/stateful "

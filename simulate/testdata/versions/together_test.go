@@ -140,9 +140,9 @@ var currentVersion = libraryVersion{
 }
 
 func TestTogether(t *testing.T) {
-	for i, release := range releases {
+	for _, release := range releases {
 		t.Run(release.name, func(t *testing.T) {
-			for j, c := range []struct {
+			for _, c := range []struct {
 				name     string
 				settings memberSettings
 				static   bool
@@ -153,12 +153,7 @@ func TestTogether(t *testing.T) {
 				{name: "static", static: true},
 				{name: "sticky", settings: memberSettings{sticky: true}},
 			} {
-				t.Run("deploy/"+c.name, func(t *testing.T) {
-					if j%len(releases) != i { // the releases share the deploys
-						fullOnly(t)
-					}
-					deployAndRollBack(t, release, c.settings, c.static)
-				})
+				t.Run("deploy/"+c.name, func(t *testing.T) { deployAndRollBack(t, release, c.settings, c.static) })
 			}
 			t.Run("election", func(t *testing.T) { shareAnElection(t, release) })
 			t.Run("notes", func(t *testing.T) { sendNotesTo(t, release) })

@@ -8,8 +8,6 @@ import (
 	"testing"
 	"time"
 
-	old "github.com/groupkit/release-55ba338f/member"
-	oldtransact "github.com/groupkit/release-55ba338f/member/transact"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/member"
@@ -27,16 +25,9 @@ func currentTransact(ctx context.Context, opts []kgo.Opt, transform transact.Tra
 	return transact.Run(ctx, m, transform)
 }
 
-func releasedTransact(ctx context.Context, opts []kgo.Opt, transform transact.Transform) error {
-	m, err := old.New(old.Config{Group: "g", Topics: []string{"in"}, Client: opts})
-	if err != nil {
-		return err
-	}
-	return oldtransact.Run(ctx, m, oldtransact.Transform(transform))
-}
-
-// It runs on kfake, because the simulated coordinator takes no transactional commits.
-func TestTogetherInTransactions(t *testing.T) {
+// alternateTransactVersions deploys, rolls back and deploys again. It runs on kfake, because the simulated
+// coordinator takes no transactional commits.
+func alternateTransactVersions(t *testing.T, releasedTransact transactVersion) {
 	membertest.Test(t, func(t *testing.T, k *membertest.Kafka) {
 		const partitions = 2
 		k.CreateTopic("in", partitions)
