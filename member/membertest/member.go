@@ -209,7 +209,7 @@ func (m *Member) WaitCommitted() {
 func (m *Member) subscribed() ([]string, error) {
 	client := m.Client()
 	if patterns, _ := client.OptValue(kgo.ConsumeRegex).(bool); !patterns {
-		return slices.Clone(m.cfg.Topics), nil
+		return slices.Sorted(slices.Values(client.GetConsumeTopics())), nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
