@@ -16,6 +16,7 @@
 #              grow              a topic gets another partition
 #              static            half of the members are static; they restart after a crash or a shutdown
 #              reconfigure       static, and a restart may change the topics or, with an odd seed, the traits
+#              subscribe         running members add and remove a topic
 #              followers         for a while, faults hit only processes other than the leader
 #              crashloop         one of those is killed and restarted repeatedly; elections have observers
 #              delete            in runs with RunPartitions, the group is deleted between two deployments
