@@ -64,9 +64,9 @@ unit smoke race simulate: export GOGC ?= 400
 # In the module integration, only the root package needs Kafka.
 unit: ## all tests that need no Kafka
 	@scripts/gotest.sh -cpu 1 $(TAGS) -timeout 20m ./member ./...
-	@for plugin in $(PLUGINS); do ( cd $$plugin && ../../scripts/gotest.sh -cpu 1 $(TAGS) ./... ) || exit 1; done
-	@cd tools && ../scripts/gotest.sh ./...
-	@cd integration && ../scripts/gotest.sh $$(go list ./... | grep /integration/)
+	@for plugin in $(PLUGINS); do ( echo "$$plugin:" && cd $$plugin && ../../scripts/gotest.sh -cpu 1 $(TAGS) ./... ) || exit 1; done
+	@echo tools: && cd tools && ../scripts/gotest.sh ./...
+	@echo integration: && cd integration && ../scripts/gotest.sh $$(go list ./... | grep /integration/)
 
 SMOKE := '^TestSmoke$$'
 
