@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/consume"
 )
 
@@ -103,7 +104,7 @@ func (m *Member) RunUntil(ctx context.Context, handle Handler) error {
 // config has [ByKey], RetryDelays or ReplayTopic.
 func (m *Member) RunPartitions(ctx context.Context, open func(ctx context.Context, p Partition) (PartitionHandler, error)) error {
 	adapted, err := m.cfg.openFunc(open)
-	return m.runUntil(ctx, consume.Work{Open: adapted}, err)
+	return m.runUntil(ctx, consume.Work{Open: adapted, Style: callstate.Stateful}, err)
 }
 
 // runUntil runs work until ctx is canceled, unless err says that it is invalid, and closes the member.

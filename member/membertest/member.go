@@ -42,7 +42,7 @@ type Member struct {
 func (k *Kafka) Start(cfg member.Config, handle member.Handler) *Member {
 	k.t.Helper()
 	return k.start(cfg, func(ctx context.Context, m *Member) error {
-		ctx = context.WithValue(ctx, callstate.DirectKey{}, isEach(handle))
+		ctx = callstate.WithStyle(ctx, m.Client(), observedStyle(handle))
 		return m.RunUntil(ctx, observe(handle, m.record))
 	})
 }

@@ -72,7 +72,7 @@ func RunWith(ctx context.Context, m *member.Member, cfg Config, transform Transf
 	}
 	ctx, r.stop = context.WithCancelCause(ctx)
 	defer r.stop(nil)
-	ctx = context.WithValue(ctx, callstate.TransactedKey{}, r.client)
+	ctx = callstate.WithStyle(ctx, r.client, callstate.Transacted)
 	err := m.RunPartitions(ctx, func(ctx context.Context, p member.Partition) (member.PartitionHandler, error) {
 		return newHandler(r, p, member.TopicID(ctx)), nil
 	})

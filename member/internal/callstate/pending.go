@@ -46,7 +46,7 @@ func (c *Call) Remaining() Scope { return Scope{From: int(c.Handled.Load()), To:
 func (c *Call) ScopeOf(ctx context.Context) Scope {
 	scope := c.Remaining()
 	current := scope.To
-	if c.Direct.Load() {
+	if c.Style.MarksEachRecord() {
 		current = scope.From
 	} else if pass := c.passOf(ctx); pass != nil && pass.whole {
 		current = int(pass.done.Load())

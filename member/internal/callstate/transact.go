@@ -2,10 +2,6 @@ package callstate
 
 import "errors"
 
-// TransactedKey is the context key that marks a run as transact's. Its value is the member's *kgo.Client, so
-// that it does not apply to another member that inherits the context.
-type TransactedKey struct{}
-
 // GuessedKey is the context key of a bool for the Start of transact's handler. It is true if the group's offset
 // is missing or deleted from the log, so that the position comes from kgo's start or reset offset. That
 // position is not committed before Start has succeeded, because the next owner would trust it.

@@ -29,7 +29,7 @@ type ack struct {
 
 // newAck implements member.Defer. writes is nil unless a sink defers the records.
 func newAck(ctx context.Context, c *call, writes *callstate.Writes) (*ack, error) {
-	if c.Transacted.Load() {
+	if !c.Style.UserFinishesRecords() {
 		c.Reject(errTransacted)
 		return nil, errTransacted
 	}

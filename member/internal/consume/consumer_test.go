@@ -86,7 +86,7 @@ func (f *fixture) begin(t *testing.T) *call {
 func beginNext(p *partition, r *Run, current *lease.Lease) *call {
 	p.claimNext(batching{})
 	from, records := p.chain.Next()
-	c := &call{Call: callstate.Call{Records: records}, run: r, executor: &p.executor, from: from}
+	c := &call{Call: callstate.Call{Records: records, Style: r.style}, run: r, executor: &p.executor, from: from}
 	if !p.begin(c, current) {
 		return nil
 	}

@@ -38,7 +38,7 @@ func (f *fixture) run(t *testing.T, ctx context.Context, work Work) {
 }
 
 func each(handle func(context.Context, *kgo.Record) error) Work {
-	return Work{Each: true, Handle: func(ctx context.Context, records []*kgo.Record) error { return Each(ctx, records, handle) }}
+	return Work{Style: callstate.Each, Handle: func(ctx context.Context, records []*kgo.Record) error { return Each(ctx, records, handle) }}
 }
 
 func partitionOf(ctx context.Context) int32 {
@@ -82,7 +82,9 @@ func TestThePositionStopsAtFailedOutput(t *testing.T) {
 					f.produce(c.context(ctx), time.Duration(2-r.Offset)*time.Second, []error{nil, errDown}[r.Offset])
 					return nil
 				})
-				work.Each = !c.wrapped
+				if c.wrapped {
+					work.Style = callstate.Batch
+				}
 				f.run(t, parent, work)
 				time.Sleep(time.Minute)
 				if got := f.p.Offsets().Position.Offset; got != c.want {

@@ -11,6 +11,7 @@ import (
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/testutil/clocktest"
 	"github.com/groupkit/groupkit/member/internal/buffer"
+	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/retry"
 )
 
@@ -118,7 +119,7 @@ func TestHandlingAllocatesNothingPerRecord(t *testing.T) {
 		q, records := newQueue(1<<40), polled(0, int64(n))
 		return testing.AllocsPerRun(50, func() {
 			q.push(records)
-			c := beginNext(q.partition, &Run{ctx: context.Background(), handle: handle, each: true, direct: true}, nil)
+			c := beginNext(q.partition, &Run{ctx: context.Background(), handle: handle, style: callstate.Each}, nil)
 			if err := c.invoke(); err != nil {
 				t.Fatal(err)
 			}
