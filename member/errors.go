@@ -13,6 +13,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/election"
 	"github.com/groupkit/groupkit/member/internal/leadership"
 	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/lifecycle"
 	"github.com/groupkit/groupkit/member/internal/planner"
 	"github.com/groupkit/groupkit/member/internal/retry"
 	"github.com/groupkit/groupkit/member/internal/shutdown"
@@ -76,7 +77,7 @@ var ErrFenced = errors.New("another process has this member's instance id")
 //     its context is canceled with ErrRevoked as the context.Cause.
 //   - The cause passed to [PartitionHandler.Close] wraps ErrRevoked after a
 //     revocation or a graceful shutdown.
-var ErrRevoked = consume.ErrRevoked
+var ErrRevoked = lifecycle.ErrRevoked
 
 // ErrAbandoned means that the member stopped waiting for a handler that ignored
 // the cancellation of its context. The member waits for half of
@@ -95,7 +96,7 @@ var ErrUncommitted = consume.ErrUncommitted
 var ErrInterrupted = callstate.ErrInterrupted
 
 // ErrStalled means that a handler made no progress for Config.StallTimeout.
-var ErrStalled = consume.ErrStalled
+var ErrStalled = lifecycle.ErrStalled
 
 // ErrPermanent is wrapped by every error that [Permanent] returns, so errors.Is
 // finds it in Failure.Err.
@@ -105,7 +106,7 @@ var ErrPermanent = callstate.ErrPermanent
 // handler's Start method was not called or never succeeded. For example, the
 // member prepared the handler for a partition (see [Config.WarmUp]), but the
 // partition then went to another member.
-var ErrNotStarted = consume.ErrNotStarted
+var ErrNotStarted = lifecycle.ErrNotStarted
 
 // ErrNotAssigned means that the member does not own the partition, or is
 // revoking it.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/consume"
+	"github.com/groupkit/groupkit/member/internal/lifecycle"
 )
 
 // A Partition identifies a partition of a topic.
@@ -31,7 +32,7 @@ func (p Partition) String() string { return fmt.Sprintf("%s[%d]", p.Topic, p.Num
 //
 // The ID is zero for any other context, and with brokers before Kafka 2.8. A copy
 // of the topic in another cluster has a different ID.
-func TopicID(ctx context.Context) [16]byte { return consume.TopicID(ctx) }
+func TopicID(ctx context.Context) [16]byte { return lifecycle.TopicID(ctx) }
 
 // Committed is a special offset that [PartitionHandler.Start] can return. It
 // makes the member start at the group's committed offset. If the group has none

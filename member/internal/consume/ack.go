@@ -13,10 +13,11 @@ var errTransacted = errors.New("transact.Run commits a record with its transacti
 
 // An ack implements callstate.Ack.
 type ack struct {
-	work   *pendingWork
-	ctx    context.Context
-	cancel context.CancelCauseFunc
-	urgent <-chan struct{}
+	consumer *Consumer
+	work     *pendingWork
+	ctx      context.Context
+	cancel   context.CancelCauseFunc
+	urgent   <-chan struct{}
 
 	// Only of a sink.
 	writes   *callstate.Writes
@@ -38,9 +39,9 @@ func newAck(ctx context.Context, c *call, writes *callstate.Writes) (*ack, error
 		return nil, callstate.ErrNoRecords
 	}
 	c.deferTiming(scope)
-	a := &ack{work: newExplicitWork(c, deferred, scope), urgent: alreadyClosed, writes: writes, draining: alreadyClosed}
+	a := &ack{consumer: c.run.consumer, work: newExplicitWork(c, deferred, scope), urgent: alreadyClosed, writes: writes, draining: alreadyClosed}
 
-	p := c.executor.partition
+	p := c.partition
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if c.returned.Load() { // meanwhile, so the run may be over
@@ -83,7 +84,7 @@ func (a *ack) Done(err error) {
 // settle calls update with the partition's lock held, unless the acknowledgement has ended.
 func (a *ack) settle(update func(*pendingWork)) {
 	w := a.work
-	w.complete(func() {
+	w.call.complete(func() {
 		if a.ctx.Err() != nil { // the user may have dropped the records
 			w.abortLocked(cmp.Or(context.Cause(a.ctx), context.Canceled))
 			return
@@ -107,12 +108,7 @@ func (a *ack) DueIn(d time.Duration) {
 }
 
 // RaiseLimit implements callstate.Ack.
-func (a *ack) RaiseLimit(bytes int64) {
-	co := a.work.call.run.consumer
-	if co.buffer.RaisePendingLimit(bytes) {
-		co.Wake()
-	}
-}
+func (a *ack) RaiseLimit(bytes int64) { a.consumer.raisePendingLimit(bytes) }
 
 // endLocked is called once the result is known, or no longer needed. a may be nil.
 func (a *ack) endLocked(cause error) {

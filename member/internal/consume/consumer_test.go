@@ -20,6 +20,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/commit"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/lifecycle"
 	"github.com/groupkit/groupkit/member/internal/shutdown"
 	"github.com/groupkit/groupkit/member/internal/start"
 )
@@ -85,9 +86,9 @@ func (f *fixture) begin(t *testing.T) *call {
 // beginNext starts a call for the partition's next records, or returns nil.
 func beginNext(p *partition, r *Run, current *lease.Lease) *call {
 	p.claimNext(batching{})
-	from, records := p.chain.Next()
-	c := &call{Call: callstate.Call{Records: records, Style: r.style}, run: r, executor: &p.executor, from: from}
-	if !p.begin(c, current) {
+	from, records := p.main.chain.Next()
+	c := &call{Call: callstate.Call{Records: records, Style: r.style}, run: r, partition: p, executor: &p.main, from: from}
+	if !p.main.begin(c, current) {
 		return nil
 	}
 	return c
@@ -96,8 +97,8 @@ func beginNext(p *partition, r *Run, current *lease.Lease) *call {
 // handled finishes the oldest n queued records, and reports whether fetching may resume.
 func (p *partition) handled(n int) (resume bool) {
 	n = p.claimNext(batching{records: n})
-	p.chain.Handle(p.number + int64(n))
-	p.unclaim()
+	p.main.chain.Handle(p.main.number + int64(n))
+	p.main.unclaim()
 	p.advanceLocked()
 	return p.resumeLocked()
 }
@@ -131,8 +132,8 @@ func TestADrainCancelsAndThenAbandonsAHandler(t *testing.T) {
 				}()
 				f.p.setPhase(draining, nil)
 				began := time.Now()
-				err := f.drain([]*partition{f.p}, ErrRevoked)
-				if took, canceled := time.Since(began), errors.Is(context.Cause(call), ErrRevoked); took != c.takes || canceled != c.canceled || !call.Interrupted.Load() {
+				err := f.drain([]*partition{f.p}, lifecycle.ErrRevoked)
+				if took, canceled := time.Since(began), errors.Is(context.Cause(call), lifecycle.ErrRevoked); took != c.takes || canceled != c.canceled || !call.Interrupted.Load() {
 					t.Errorf("got %s, canceled %t, Interrupted %t; want %s, %t, true", took, canceled, call.Interrupted.Load(), c.takes, c.canceled)
 				}
 				if got := f.eventsOf(events.Abandoned); errors.Is(err, ErrAbandoned) != c.abandoned || (len(got) == 1) != c.abandoned {

@@ -91,7 +91,7 @@ func TestEachCountsOnlyWhatIsTrueOfTheDeliveredBatch(t *testing.T) {
 			q.push(polled(0, 10))
 			cfg := &Config{Panicked: func(string, any) error { return errPanicked }}
 			call := beginNext(q.partition, &Run{ctx: t.Context(), cfg: cfg, handle: c.wrapper}, nil)
-			defer q.finish(call)
+			defer q.main.finish(call)
 			if err := call.invoke(); err == nil || call.result != c.want {
 				t.Errorf("got %+v with error %v, want %+v with an error", call.result, err, c.want)
 			}

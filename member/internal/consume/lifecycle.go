@@ -18,12 +18,6 @@ type OpenFunc = lifecycle.OpenFunc
 // A PartitionHandler is a member.PartitionHandler.
 type PartitionHandler = lifecycle.Handler
 
-// ErrNotStarted is member.ErrNotStarted.
-var ErrNotStarted = lifecycle.ErrNotStarted
-
-// TopicID implements member.TopicID.
-func TopicID(ctx context.Context) [16]byte { return lifecycle.TopicID(ctx) }
-
 // A drivenPartition implements lifecycle.Partition.
 type drivenPartition struct {
 	run *Run
@@ -44,7 +38,7 @@ func (d drivenPartition) SetStarting(in *lifecycle.Instance) {
 	d.p.mu.Lock()
 	defer d.p.mu.Unlock()
 	d.p.starting = in
-	d.p.progress = time.Now()
+	d.p.main.progress = time.Now()
 }
 
 func (d drivenPartition) AwaitLease() *lease.Lease {

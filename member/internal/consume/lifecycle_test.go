@@ -19,6 +19,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/commit"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/lifecycle"
 )
 
 const startTimeout = 8 * time.Second
@@ -121,8 +122,8 @@ func TestAMemberIsUnreadyUntilItsFirstStartAndRemembersAFailure(t *testing.T) {
 		"Start is slow": {script{start: hang}, time.Second, true, nil},
 		"open fails":    {script{open: fail}, 0, true, errBroken},
 		"Start fails":   {script{start: fail}, 0, true, errBroken},
-		"open stalls":   {script{open: hang}, startTimeout, true, ErrStalled},
-		"Start stalls":  {script{start: hang}, startTimeout, true, ErrStalled},
+		"open stalls":   {script{open: hang}, startTimeout, true, lifecycle.ErrStalled},
+		"Start stalls":  {script{start: hang}, startTimeout, true, lifecycle.ErrStalled},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withScripts(t, StallReport, c.script, script{}, func(t *testing.T, f *fixture, _ *Run) {
@@ -165,7 +166,7 @@ func TestProgressRestartsTheStartTimeout(t *testing.T) {
 		time.Sleep(28 * time.Second)
 		f.wantStarting(t, "while it reports progress", true, nil)
 		time.Sleep(2500 * time.Millisecond)
-		if s := f.Status()[0]; !s.Stalled || s.Blocked != blocked.ByStart || !errors.Is(s.Err, ErrStalled) {
+		if s := f.Status()[0]; !s.Stalled || s.Blocked != blocked.ByStart || !errors.Is(s.Err, lifecycle.ErrStalled) {
 			t.Errorf("got the status %+v, want a stalled start", s)
 		}
 		time.Sleep(time.Minute)
@@ -181,7 +182,7 @@ func TestOnStallAppliesToOpenAndStart(t *testing.T) {
 		t.Run(name+" leaves", func(t *testing.T) {
 			withScripts(t, StallLeave, s, s, func(t *testing.T, _ *fixture, r *Run) {
 				began := time.Now()
-				if <-r.halted; !errors.Is(r.err, ErrStalled) || time.Since(began) != startTimeout {
+				if <-r.halted; !errors.Is(r.err, lifecycle.ErrStalled) || time.Since(began) != startTimeout {
 					t.Errorf("got %v after %s, want ErrStalled after %s", r.err, time.Since(began), startTimeout)
 				}
 			})

@@ -42,7 +42,7 @@ func each(handle func(context.Context, *kgo.Record) error) Work {
 }
 
 func partitionOf(ctx context.Context) int32 {
-	return ctx.Value(callstate.CallKey{}).(*call).executor.partition.id.Partition
+	return ctx.Value(callstate.CallKey{}).(*call).partition.id.Partition
 }
 
 // skipping returns options that skip a record after two attempts.

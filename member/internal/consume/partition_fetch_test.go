@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/groupkit/groupkit/member/internal/fetch"
+	"github.com/groupkit/groupkit/member/internal/lifecycle"
 )
 
 func TestFetchStateShowsThatAPartitionLeftItsStart(t *testing.T) {
@@ -17,7 +18,7 @@ func TestFetchStateShowsThatAPartitionLeftItsStart(t *testing.T) {
 		"new":      {func(buffered) {}, true, true},
 		"polled":   {func(q buffered) { q.push(polled(0, 1)) }, true, false},
 		"moved":    {func(q buffered) { q.moveTo(0) }, true, false},
-		"released": {func(q buffered) { q.setPhase(released, ErrRevoked) }, false, true},
+		"released": {func(q buffered) { q.setPhase(released, lifecycle.ErrRevoked) }, false, true},
 	} {
 		q := newQueue(1 << 20)
 		c.change(q)

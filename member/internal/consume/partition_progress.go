@@ -10,6 +10,7 @@ import (
 
 	"github.com/groupkit/groupkit/member/internal/blocked"
 	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/lifecycle"
 )
 
 // partitionProgress is what the progress rule keeps for one partition. The partition's lock guards it.
@@ -58,7 +59,7 @@ func (p *partition) judgeLocked(now time.Time, f blocked.Facts, limits blocked.L
 		f.Startup = s.Failure
 		f.StartStalled = s.Stalled
 		if f.Startup.Err == nil {
-			f.Startup.At = slices.MaxFunc([]time.Time{p.progress, s.Progress}, time.Time.Compare)
+			f.Startup.At = slices.MaxFunc([]time.Time{p.main.progress, s.Progress}, time.Time.Compare)
 		}
 	}
 	for ex := range p.executorsLocked() {
@@ -66,7 +67,7 @@ func (p *partition) judgeLocked(now time.Time, f blocked.Facts, limits blocked.L
 			continue
 		}
 		if ex.stalled != nil && f.Stalled.Err == nil {
-			f.Stalled, f.StallWrite = blocked.TimedError{Err: ex.stalled, At: ex.progress}, !errors.Is(ex.stalled, ErrStalled)
+			f.Stalled, f.StallWrite = blocked.TimedError{Err: ex.stalled, At: ex.progress}, !errors.Is(ex.stalled, lifecycle.ErrStalled)
 		}
 		if c := ex.call; c != nil && (f.Call.Began.IsZero() || c.began.Before(f.Call.Began)) {
 			f.Call = blocked.Call{Began: c.progressSince(c.began, now), Reports: c.Reports()}
@@ -124,13 +125,16 @@ func (p *partition) isFailingLocked() bool {
 		return !f.chain.IsFinished(f.number)
 	case f.chain.IsHandled(f.number):
 		return false
-	case f.single && p.call != nil: // inside a wrapper, Each passes the record long before the position does
-		next, _ := p.call.remaining()
+	case f.single && p.orderedCallLocked() != nil: // inside a wrapper, Each passes the record long before the position does
+		next, _ := p.orderedCallLocked().remaining()
 		return next <= f.offset
 	default:
 		return true
 	}
 }
+
+// noteFailure is called when a handler call, or its work, has failed.
+func (p *partition) noteFailure(err error) { p.probation.fail(p.id, err) }
 
 // isRetrying reports whether a record has failed, and is to be delivered again.
 func (p *partition) isRetrying() bool {

@@ -64,7 +64,7 @@ func TestThePositionFollowsATruncatedLog(t *testing.T) {
 	commit(1100)
 	q.handled(q.nextLocked(batching{}))
 	commit(1150)
-	if records := q.waitingLocked(); len(records) != 10 || records[0].Offset != 1150 {
+	if records := q.main.waitingLocked(); len(records) != 10 || records[0].Offset != 1150 {
 		t.Errorf("got %d records from offset %d, want 10 from 1150", len(records), records[0].Offset)
 	}
 	q.handled(10)
@@ -124,8 +124,8 @@ func TestHandlingAllocatesNothingPerRecord(t *testing.T) {
 				t.Fatal(err)
 			}
 			q.Offsets()
-			q.finish(c)
-			q.unclaim()
+			q.main.finish(c)
+			q.main.unclaim()
 			<-q.wake
 		})
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/lifecycle"
 )
 
 const stallTimeout = 10 * time.Second
@@ -23,7 +24,7 @@ func TestAStallCountsFromTheLastProgressAndIsReportedOnce(t *testing.T) {
 		check := func(after time.Duration, want events.Kind) {
 			t.Helper()
 			now := c.began.Add(after)
-			if e, _ := f.p.checkStall(now, stallTimeout, f.p.lastProgress(now, false)); e.Kind != want {
+			if e, _ := f.p.main.checkStall(now, stallTimeout, f.p.main.lastProgress(now, false)); e.Kind != want {
 				t.Errorf("after %s: got event %q, want %q", after, e.Kind, want)
 			}
 		}
@@ -49,7 +50,7 @@ func TestAPartitionWithoutACallStallsUnlessItsWaitIsExpected(t *testing.T) {
 	}{
 		"the slot's handler hangs": {
 			handle: func(ctx context.Context, _ []*kgo.Record) error { <-ctx.Done(); return nil },
-			want:   map[int32]error{0: ErrStalled, 1: errNoSlot},
+			want:   map[int32]error{0: lifecycle.ErrStalled, 1: errNoSlot},
 		},
 		"the slot's handler makes progress": {handle: func(ctx context.Context, _ []*kgo.Record) error {
 			for xtime.Sleep(ctx, time.Second) {
@@ -115,7 +116,7 @@ func TestResumingRestartsTheStallTimerOnlyWithoutACall(t *testing.T) {
 					c.pause(f)
 					time.Sleep(stallTimeout)
 					c.resume(f)
-					if e, _ := f.p.checkStall(time.Now(), stallTimeout, time.Time{}); e.Kind != want {
+					if e, _ := f.p.main.checkStall(time.Now(), stallTimeout, time.Time{}); e.Kind != want {
 						t.Errorf("%s: got event %q, want %q", when, e.Kind, want)
 					}
 				}
