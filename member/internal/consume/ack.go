@@ -35,7 +35,7 @@ func newAck(ctx context.Context, c *call, writes *callstate.Writes) (*ack, error
 		return nil, errTransacted
 	}
 	scope := c.ScopeOf(ctx)
-	if c.returned.Load() || scope.From >= scope.To {
+	if c.state.hasReturned() || scope.From >= scope.To {
 		return nil, callstate.ErrNoRecords
 	}
 	c.deferTiming(scope)
@@ -44,7 +44,7 @@ func newAck(ctx context.Context, c *call, writes *callstate.Writes) (*ack, error
 	p := c.partition
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if c.returned.Load() { // meanwhile, so the run may be over
+	if c.state.hasReturned() { // meanwhile, so the run may be over
 		a.work.Cancel(callstate.ErrNoRecords)
 		return nil, callstate.ErrNoRecords
 	}
@@ -64,7 +64,7 @@ func newAck(ctx context.Context, c *call, writes *callstate.Writes) (*ack, error
 		a.draining = p.pending.draining.next()
 	}
 	if a.work.isAwaited() {
-		c.awaitedAcks++
+		c.awaited.acks++
 	}
 	a.work.beginLocked(scope)
 	return a, nil
@@ -118,7 +118,7 @@ func (a *ack) endLocked(cause error) {
 	a.ended = true
 	a.cancel(cause)
 	if c := a.work.call; a.work.isAwaited() {
-		c.awaitedAcks--
+		c.awaited.acks--
 		c.checkSettledLocked()
 	}
 }

@@ -211,7 +211,7 @@ func (p *partition) isEvicted() bool {
 		return false
 	}
 	for ex := range p.executorsLocked() {
-		if ex.call != nil && !ex.call.evicted {
+		if ex.call != nil && !ex.evicted {
 			return false
 		}
 	}
