@@ -59,7 +59,16 @@ func (p *partition) WithCursor(f func(*fetch.Cursor, fetch.State)) {
 		AtStart:       p.polled == 0 && p.seeks.count == 0 && p.gate.outOfRange == nil,
 		OffsetUnread:  p.watched.stage == blocked.AwaitingOffset,
 		CommitMissing: unresolved != nil && unresolved.offset == kgo.NewOffset().AtCommitted(),
+		CallTime:      p.callTimeLocked(),
 	})
+}
+
+// callTimeLocked returns fetch.State.CallTime.
+func (p *partition) callTimeLocked() time.Duration {
+	if c := p.orderedCallLocked(); c == nil || c.Style.PacesItself() {
+		return 0
+	}
+	return p.sizer.took
 }
 
 // reportGapLocked returns the event of a gap. If stop is true, the partition's worker stops the run.
