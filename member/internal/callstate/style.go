@@ -16,6 +16,7 @@ const (
 	Batch        Style = iota // any handler of the user, including a wrapper
 	Each                      // member.Each, which nothing wraps
 	ObservedEach              // likewise, except for membertest
+	Sink                      // member.Sink, which nothing wraps
 	Stateful                  // the handlers of member.Member.RunPartitions
 	Transacted                // those of package transact, which are stateful too
 )
@@ -23,11 +24,18 @@ const (
 // MarksEachRecord reports whether a record is handled as soon as the function of Each has returned for it.
 func (s Style) MarksEachRecord() bool { return s == Each || s == ObservedEach }
 
-// MayYield reports whether a call can end between two records. A wrapper would take that for the end of the batch.
-func (s Style) MayYield() bool { return s == Each }
-
-// MayWrapEach reports whether user code may call Each, so that the member has to learn a size for its calls.
+// MayWrapEach reports whether user code may call Each.
 func (s Style) MayWrapEach() bool { return s == Batch || s == Stateful }
+
+// LearnsCallSize reports whether only a call shows how many records the handler should get.
+func (s Style) LearnsCallSize() bool { return s.MayWrapEach() || s == Sink }
+
+// HidesCallSize reports whether user code cannot tell where one call ends and the next begins. Only then
+// may a call end between two records: a wrapper would take that for the end of the batch.
+func (s Style) HidesCallSize() bool { return s == Each }
+
+// NeedsCopies reports whether user code gets the records of a call. A sink makes copies for each write.
+func (s Style) NeedsCopies() bool { return s != Sink }
 
 // AwaitsWork reports whether each call lasts until its acknowledgements and output have settled, because state
 // cannot be rewound. The batches of a sink could then never fill.

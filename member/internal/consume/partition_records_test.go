@@ -149,3 +149,30 @@ func TestSettingTheClockDoesNotChangeTheWaitOfARetry(t *testing.T) {
 		}
 	}
 }
+
+func TestCallsAreSmallerOrUncopiedOnlyWhereUserCodeCannotTell(t *testing.T) {
+	const queued = 2000
+	for name, c := range map[string]struct {
+		style    callstate.Style
+		options  Options
+		produces bool
+		want     int
+	}{
+		"Each":                {style: callstate.Each, want: cachedRecords},
+		"Each with BatchWait": {style: callstate.Each, options: Options{BatchWait: time.Second}, want: queued},
+		"Each with output":    {style: callstate.Each, produces: true, want: queued},
+		"membertest":          {style: callstate.ObservedEach, want: queued},
+		"batches":             {style: callstate.Batch, want: queued},
+		"transact":            {style: callstate.Transacted, want: queued},
+		"Sink":                {style: callstate.Sink, want: queued},
+	} {
+		withConsumer(t, c.options, func(t *testing.T, f *fixture) {
+			sizer := callSizer{known: true, produces: c.produces}
+			limits := sizer.next(&Run{consumer: f.Consumer, cfg: &f.cfg, style: c.style})
+			copies := c.style != callstate.Sink
+			if got := limits.limit(queued); got != c.want || limits.snapshot != copies {
+				t.Errorf("%s: got %d records and a snapshot %t, want %d and %t", name, got, limits.snapshot, c.want, copies)
+			}
+		})
+	}
+}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/member/internal/buffer"
 	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
@@ -27,6 +28,22 @@ type part struct {
 func (p *part) hasEnded() bool { return p.ack.Context().Err() != nil }
 
 func (p *part) isUrgent() bool { return xsync.Closed(p.ack.Urgent()) }
+
+// prefix returns the number and size of the leading records that stay within both limits.
+func (p *part) prefix(maxRecords int, maxBytes int64) (n int, bytes int64) {
+	if len(p.records) <= maxRecords && p.bytes <= maxBytes {
+		return len(p.records), p.bytes
+	}
+	for _, r := range p.records {
+		size := buffer.PayloadOf(r)
+		if n == maxRecords || bytes+size > maxBytes {
+			break
+		}
+		n++
+		bytes += size
+	}
+	return n, bytes
+}
 
 // A piece is consecutive records of a part.
 type piece struct {

@@ -57,7 +57,8 @@ func (s *store) fill(n int) {
 
 func (s *store) start(cfg member.Config, limits member.SinkConfig) *membertest.Member {
 	cfg.Group, cfg.Topics = "g", []string{"in"}
-	return s.Start(cfg, member.Sink(limits, s.write))
+	sink := member.Sink(limits, s.write) // unwrapped, so that it gets the member's own records
+	return s.StartFunc(cfg, func(ctx context.Context, m *member.Member) error { return m.RunUntil(ctx, sink) })
 }
 
 func (s *store) write(ctx context.Context, records []*kgo.Record) (err error) {
