@@ -103,8 +103,8 @@ type Member struct {
 // invalid. If only one handler call was running when it was produced, and it
 // failed after the handler or the function of [Each] had returned, the member
 // searches that call's records by halves. The input whose output is rejected
-// again uses an attempt, unless another call was writing to the same topic. Its
-// error is never [Permanent].
+// again uses an attempt, unless other calls had such records in flight for the
+// same topic. Its error is never [Permanent].
 //
 // # Changing topics
 //

@@ -108,7 +108,7 @@ func TestFailureOfABatchNeedsOneDecisionAndDiscardsOnlyBadRecords(t *testing.T) 
 		w.want(outcome{committed: 100, saved: 98, dead: []int{30, 70}})
 		w.wantInOrder(w.partitions)
 		w.wantEqual("decisions", decisions.get(), 1)
-		w.wantAtMost("calls", calls.get(), 115)
+		w.wantAtMost("calls", calls.get(), 45)
 	})
 }
 

@@ -60,8 +60,8 @@ func TestSinkDeadLettersOnlyTheBadRecord(t *testing.T) {
 		}))
 		time.Sleep(10 * time.Second)
 		// The records before the bad one in its partition may be written again.
-		w.want(outcome{committed: 300, saved: 299, maxRepeats: 50, dead: []int{150}})
-		w.wantAtMost("writes", writes.get(), 120)
+		w.want(outcome{committed: 300, saved: 299, dead: []int{150}})
+		w.wantAtMost("writes", writes.get(), 30)
 	})
 }
 
@@ -79,7 +79,7 @@ func TestSinkWaitsOutAnOutageAndKeepsTheOrder(t *testing.T) {
 		w.want(outcome{})
 		w.wantAllSavedAfter(35 * time.Second)
 		w.wantInOrder(w.partitions)
-		w.wantAtMost("writes", writes.get(), 120)
+		w.wantAtMost("writes", writes.get(), 50)
 	})
 }
 

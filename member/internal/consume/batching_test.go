@@ -128,3 +128,27 @@ func TestWrappedEachThatHidesItsErrorBlamesTheRightRecord(t *testing.T) {
 		w.want(3, 0, 1, 1, 2, 2, 3, 3, 3)
 	})
 }
+
+// Each does not get the context with the timeout, which allows for 333 records.
+func TestCallSizesShrinkIfTheWrappersOwnWorkTimesOut(t *testing.T) {
+	inWorld(t, 2000, func(t *testing.T, w *world) {
+		each := member.Each(func(context.Context, *kgo.Record) error {
+			time.Sleep(10 * time.Millisecond)
+			return nil
+		})
+		m := w.Start(configure(member.Config{Attempts: 1}), func(ctx context.Context, records []*kgo.Record) error {
+			if err := each(ctx, records); err != nil {
+				return err
+			}
+			ctx, cancel := context.WithTimeout(ctx, time.Second)
+			defer cancel()
+			xtime.Sleep(ctx, time.Duration(len(records))*3*time.Millisecond)
+			return ctx.Err()
+		})
+		m.WaitCommitted()
+		w.want(2000)
+		if got := len(eventsOf(m, member.EventHandlerFailed)); got > 1 {
+			t.Errorf("got %d failed calls, want at most 1", got)
+		}
+	})
+}

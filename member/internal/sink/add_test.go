@@ -35,6 +35,7 @@ func (c *fakeCall) DeferToSink(context.Context, *callstate.Writes) (callstate.Si
 func add(t *testing.T, s *Sink, records []*kgo.Record) *fakeCall {
 	c := new(fakeCall)
 	c.state.Tracker = c
+	c.state.Records = records
 	ctx := context.WithValue(t.Context(), callstate.Key{}, &c.state)
 	if err := s.Add(ctx, records); err != nil {
 		t.Errorf("got %v from Add, want nil", err)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/buffer"
 	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/xsync"
@@ -15,6 +16,7 @@ import (
 type part struct {
 	ack      callstate.SinkAck
 	call     *callstate.Call
+	source   kgox.TopicPartition
 	arrived  time.Time
 	admitted chan struct{} // closed when it is buffered
 
@@ -100,10 +102,10 @@ func (b batch) middle() int {
 	return n
 }
 
-// cut divides a batch of more than n records after the first n.
+// cut divides a batch after its first n records.
 func (b batch) cut(n int) (head, tail batch) {
 	i := 0
-	for n >= len(b[i].records) {
+	for n > 0 && n >= len(b[i].records) {
 		n -= len(b[i].records)
 		i++
 	}

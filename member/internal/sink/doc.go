@@ -13,8 +13,8 @@
 //
 // Within one part, the search continues in one of two places:
 //
-//   - After a permanent error, the member halves the call. That writes no record twice, whatever a wrapper has
-//     filtered or changed.
+//   - After a permanent error, the member halves the call. It could not tell which of its records half of a
+//     part stands for, if a wrapper has filtered them, and would have that half written again.
 //   - Any other error may be an outage, which only the failure of a single record shows. The sink therefore
 //     halves the part itself, before it turns to another partition.
 //

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/xtime"
@@ -121,13 +122,56 @@ func TestSinkBackoffIsNoStallAndEndsWithAShutdown(t *testing.T) {
 }
 
 func TestSinkOutageReachesOnFailureWithManyKeys(t *testing.T) {
+	// The small sink is full, so its handlers hold all slots.
+	for records, limit := range map[int]time.Duration{1000: time.Minute, 50: 10 * time.Minute} {
+		withStore(t, func(t *testing.T, s *store) {
+			s.reject = down
+			s.fillKeys(600)
+			began := time.Now()
+			err := s.start(member.Config{Order: member.ByKey}, member.SinkConfig{MaxRecords: records}).Wait()
+			if !errors.Is(err, errDown) || time.Since(began) > limit {
+				t.Errorf("MaxRecords %d: got %v after %s, want the write's error within %s", records, err, time.Since(began), limit)
+			}
+		})
+	}
+}
+
+// Partition 0 has a run of bad records.
+func TestSinkBackoffStarvesNoPartition(t *testing.T) {
+	for _, bad := range []int{2, 50} {
+		withStore(t, func(t *testing.T, s *store) {
+			failsOnce := bad == 2 // its retry then competes with theirs
+			s.reject = func(_ context.Context, records []*kgo.Record) error {
+				if slices.ContainsFunc(records, func(r *kgo.Record) bool { return r.Partition == 0 }) {
+					return errDown
+				}
+				if failsOnce {
+					failsOnce = false
+					return errDown
+				}
+				return nil
+			}
+			for i := range bad {
+				s.ProduceRecords(&kgo.Record{Topic: "in", Key: fmt.Append(nil, i)})
+			}
+			s.start(member.Config{Order: member.ByKey, Attempts: 1000}, member.SinkConfig{})
+			time.Sleep(time.Minute)
+			s.ProduceRecords(&kgo.Record{Topic: "in", Partition: 1})
+			time.Sleep(2 * time.Minute)
+			if got := s.Committed("g", "in")[1]; got != 1 {
+				t.Errorf("%d bad records: got the commit %d in the other partition, want 1", bad, got)
+			}
+		})
+	}
+}
+
+func TestSinkSurvivesAnErrorThatIsANilPointer(t *testing.T) {
 	withStore(t, func(t *testing.T, s *store) {
-		s.reject = down
-		s.fillKeys(600)
-		began := time.Now()
-		err := s.start(member.Config{Order: member.ByKey}, member.SinkConfig{}).Wait()
-		if !errors.Is(err, errDown) || time.Since(began) > time.Minute {
-			t.Errorf("got %v after %s, want the write's error within a minute", err, time.Since(began))
+		s.reject = func(context.Context, []*kgo.Record) error { return (*kerr.Error)(nil) }
+		s.fill(1)
+		err := s.start(member.Config{}, member.SinkConfig{}).Wait()
+		if _, ok := errors.AsType[*member.Failure](err); !ok {
+			t.Errorf("got %v, want a Failure", err)
 		}
 	})
 }

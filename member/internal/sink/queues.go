@@ -8,6 +8,9 @@ import (
 	"github.com/groupkit/groupkit/member/internal/callstate"
 )
 
+// maxPassedOver lets one record use the default five attempts before older retries get their turn.
+const maxPassedOver = 4
+
 // queues decides which records share a write, and whose write is next. The sink's lock guards it.
 type queues struct {
 	main      queue
@@ -47,8 +50,20 @@ func (qs *queues) next() (due *queue, wait time.Duration) {
 		return nil, wait
 	}
 	qs.mainsTurn = true
-	// If the few writes of an outage were spread evenly, no record would reach OnFailure.
-	return slices.MaxFunc(qs.apart, func(a, b *queue) int { return cmp.Compare(a.call.Attempts, b.call.Attempts) }), 0
+	return qs.nextApart(), 0
+}
+
+// nextApart prefers the call with the most attempts. If the few writes of an outage were spread evenly, no
+// record would reach OnFailure.
+func (qs *queues) nextApart() *queue {
+	if oldest := qs.apart[0]; oldest.passedOver >= maxPassedOver {
+		return oldest
+	}
+	chosen := slices.MaxFunc(qs.apart, func(a, b *queue) int { return cmp.Compare(a.call.Attempts, b.call.Attempts) })
+	for _, q := range qs.apart[:slices.Index(qs.apart, chosen)] {
+		q.passedOver++
+	}
+	return chosen
 }
 
 // parts returns all parts, some of them repeatedly.

@@ -2,6 +2,7 @@ package xsync
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"sync"
 	"time"
@@ -91,7 +92,7 @@ type Throttle struct {
 // Allow reports whether to report err now.
 func (t *Throttle) Allow(err error) bool {
 	now := time.Now()
-	text := err.Error()
+	text := fmt.Sprint(err)
 	since := now.Sub(t.at)
 	if !t.at.IsZero() && since < RepeatInterval && (text == t.text || since < changeInterval) {
 		return false
