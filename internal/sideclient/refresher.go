@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 const (
@@ -35,13 +36,9 @@ type refresher struct {
 func (r *refresher) watchWrite() (ended func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	slow := time.AfterFunc(refreshInterval, func() {
-		for {
+		go r.refresh()
+		for xtime.Sleep(ctx, refreshInterval) {
 			go r.refresh()
-			select {
-			case <-ctx.Done():
-				return
-			case <-time.After(refreshInterval):
-			}
 		}
 	})
 	return func() {
