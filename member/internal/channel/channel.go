@@ -93,7 +93,7 @@ func New(cfg Config) *Channel {
 		offset: rand.N(1 << 16), // so that the members of a group do not all use the same brokers
 		pools:  make(map[Broker]*pool),
 	}
-	c.watched.conns = connWatch{unused: make(map[int32]net.Conn), conns: make(map[connKey]net.Conn)}
+	c.watched.conns = newKgoConns()
 	c.coordinator.changed, c.coordinator.change = context.WithCancel(context.Background())
 	return c
 }

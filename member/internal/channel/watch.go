@@ -2,6 +2,7 @@ package channel
 
 import (
 	"context"
+	"net"
 	"sync"
 	"time"
 
@@ -20,7 +21,8 @@ import (
 type groupWatch struct {
 	mu sync.Mutex
 	groupRequests
-	conns connWatch
+	conns   kgoConns
+	awaited awaitedRequest
 }
 
 type groupRequests struct {
@@ -28,8 +30,14 @@ type groupRequests struct {
 	status   requestStatus
 	statusAt time.Time
 	movedAt  time.Time
-	settled  time.Time // when one last got a response that kgo does not retry
-	hung     Broker    // where a handshake has timed out since the last one was written; the next may be waiting for it
+
+	// retriesFrom is when one last got a response that kgo does not retry. kgo's retry timeout for the current
+	// request cannot have started earlier.
+	retriesFrom time.Time
+
+	// hung is the broker at which a handshake timed out while no group request was in flight, so the next may be
+	// waiting for it. It is zero again once a group request is sent, the broker responds, or kgo was redirected.
+	hung Broker
 }
 
 // requestStatus is the state of the latest group request.
@@ -48,7 +56,54 @@ func (w *groupWatch) update(f func(*groupRequests)) {
 }
 
 func (w *groupWatch) start() {
-	w.update(func(g *groupRequests) { g.statusAt, g.settled = time.Now(), time.Now() })
+	w.update(func(g *groupRequests) { g.statusAt, g.retriesFrom = time.Now(), time.Now() })
+}
+
+func (w *groupWatch) written(to kgo.BrokerMetadata, key kmsg.Key) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	conn := w.conns.claim(to.NodeID, key)
+	if kgox.IsMembershipRequest(key) {
+		w.awaited = awaitedRequest{key: key, conn: conn, written: time.Now(), repeats: w.awaited.repeats}
+	}
+}
+
+func (w *groupWatch) finished(broker int32, key kmsg.Key, err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if err == nil && w.hung.ID == broker { // it is only slow
+		w.hung = Broker{}
+	}
+	endedByItself := key == w.awaited.key && w.awaited.isInFlight()
+	if endedByItself {
+		w.awaited = awaitedRequest{}
+	}
+}
+
+// OnBrokerConnect implements kgo.HookBrokerConnect.
+func (c *Channel) OnBrokerConnect(broker kgo.BrokerMetadata, took time.Duration, conn net.Conn, err error) {
+	c.seeds.connected(broker.NodeID, conn, err)
+	w := &c.watched
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if err == nil {
+		w.conns.opened(broker.NodeID, conn)
+	}
+	// Kafka's handshake has a connection, and a timeout of its own. A TLS handshake ends with the dialer's
+	// context. So do the dials of throughKgo, but after one period.
+	handshakeTimedOut := kgox.IsTimeout(err) && (conn != nil || took >= 2*c.period)
+	isSeed := broker.NodeID < 0
+	if handshakeTimedOut && !isSeed && !w.awaited.isInFlight() {
+		w.hung = brokerAt(broker.NodeID, broker.Host, broker.Port)
+	}
+}
+
+// OnBrokerDisconnect implements kgo.HookBrokerDisconnect.
+func (c *Channel) OnBrokerDisconnect(_ kgo.BrokerMetadata, conn net.Conn) {
+	w := &c.watched
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.conns.closed(conn)
 }
 
 // OnBrokerWrite implements kgo.HookBrokerWrite.
@@ -108,7 +163,7 @@ func (c *Channel) Finished(resp kgox.GroupResponse) {
 		default:
 			g.status = requestCompleted
 			g.statusAt = now
-			g.settled = now
+			g.retriesFrom = now
 			working = g.broker
 		}
 	})
