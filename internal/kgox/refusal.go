@@ -14,6 +14,8 @@ const (
 	// Kafka enforces a connection limit by closing new connections, so a client cannot be sure of the cause.
 	limitAdvice = "the broker closed a new connection, as it does at a connection limit; check max.connections.per.ip, or the service's quota"
 	loginAdvice = "the broker refused the login; check whether the credentials were rotated or have expired"
+	// firstAdvice follows the error if no connection has worked yet, because wrong settings are likelier then.
+	firstAdvice = "if the port, TLS and SASL are right, the broker may be at a connection limit: check max.connections.per.ip, or the service's quota"
 )
 
 // A refusalError is the failure of a new connection, with its likely cause.
@@ -22,8 +24,22 @@ type refusalError struct {
 	err    error
 }
 
-func (e *refusalError) Error() string { return e.advice + ": " + e.err.Error() }
+func (e *refusalError) Error() string {
+	if e.advice == firstAdvice {
+		return e.err.Error() + " (" + e.advice + ")"
+	}
+	return e.advice + ": " + e.err.Error()
+}
+
 func (e *refusalError) Unwrap() error { return e.err }
+
+// ExplainFirstRefusal is ExplainRefusal for a client whose settings have never worked.
+func ExplainFirstRefusal(err error) error {
+	if _, closed := errors.AsType[*kgo.ErrFirstReadEOF](err); closed && !IsRefusal(err) {
+		return &refusalError{firstAdvice, err}
+	}
+	return ExplainRefusal(err)
+}
 
 // ExplainRefusal adds the likely cause to the error of a refused login, or of a connection that the broker closed
 // at once. It returns other errors unchanged.
@@ -57,9 +73,14 @@ func IsTimeout(err error) bool {
 }
 
 // explainEarlyClose names connection limits if err ended a connection on which the broker had sent nothing.
-func explainEarlyClose(err error) error {
-	if errors.Is(err, errPeerClosed) || errors.Is(err, syscall.ECONNRESET) {
+func (c *Connections) explainEarlyClose(err error) error {
+	switch {
+	case errors.Is(err, errPeerClosed):
+		return &refusalError{limitAdvice, err}
+	case !errors.Is(err, syscall.ECONNRESET):
+		return err
+	case c.responded.Load():
 		return &refusalError{limitAdvice, err}
 	}
-	return err
+	return &refusalError{firstAdvice, err}
 }

@@ -1,12 +1,8 @@
 package sideclient
 
 import (
-	"context"
-	"errors"
-	"fmt"
 	"net"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -105,39 +101,4 @@ func (b *brokerHooks) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e2e kgo.Broke
 
 func (b *brokerHooks) OnBrokerThrottle(_ kgo.BrokerMetadata, interval time.Duration, afterResponse bool) {
 	each(b.all, func(h kgo.HookBrokerThrottle) { h.OnBrokerThrottle(b.broker, interval, afterResponse) })
-}
-
-// A RefusalHook remembers whether the last connection was refused. kgo retries that silently until a request times
-// out. The zero value is ready to use.
-type RefusalHook struct{ last atomic.Pointer[error] }
-
-// OnBrokerConnect implements kgo.HookBrokerConnect.
-func (h *RefusalHook) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
-	interrupted := errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, kgo.ErrClientClosed)
-	if !interrupted { // the request's own timeout must not hide its cause
-		h.last.Store(new(kgox.ExplainRefusal(err)))
-	}
-}
-
-// Last returns the refusal of the last connection, or nil.
-func (h *RefusalHook) Last() error {
-	last := h.last.Load()
-	if last == nil || !kgox.IsRefusal(*last) {
-		return nil
-	}
-	return *last
-}
-
-// Explain adds the refusal, if any, to the error of a request.
-func (h *RefusalHook) Explain(err error) error {
-	err = kgox.ExplainRefusal(err)
-	if kgox.IsRefusal(err) {
-		return err
-	}
-	last := h.Last()
-	timedOut := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, kgo.ErrRecordTimeout)
-	if timedOut && last != nil {
-		return fmt.Errorf("%w: %w", err, last)
-	}
-	return err
 }

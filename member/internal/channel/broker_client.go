@@ -66,7 +66,7 @@ func (bc *brokerClient) connect(priority Priority) error {
 	bc.mu.Lock()
 	bc.priority = priority
 	bc.mu.Unlock()
-	return kgox.ExplainRefusal(kgox.Connect(bc.Context(), bc.SeedBrokers()[0], kmsg.Metadata))
+	return bc.channel.ExplainRefusal(kgox.Connect(bc.Context(), bc.SeedBrokers()[0], kmsg.Metadata))
 }
 
 func (bc *brokerClient) request(req kmsg.Request) (kmsg.Response, error) {

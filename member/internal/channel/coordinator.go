@@ -24,6 +24,8 @@ type coordinator struct {
 	failure  error     // of the last lookup
 	lookedUp time.Time // when it ended; zero while one is in flight
 
+	unreachable error // of the last attempt to send it a request
+
 	pending      int       // requests that wait for it
 	pendingSince time.Time // since when there have been any
 	responded    time.Time // when it last responded
@@ -62,6 +64,9 @@ func (r Route) Send(ctx context.Context, req kmsg.Request) (Response, error) {
 	var last error
 	for tries := 1; ; tries++ {
 		resp, changed, err := r.try(ctx, req)
+		if ctx.Err() == nil {
+			c.update(func(co *coordinator) { co.unreachable = err })
+		}
 		refusal := coordinatorError(resp.Response)
 		switch code, responded := errors.AsType[*kerr.Error](err); {
 		case err == nil && refusal == nil:

@@ -128,6 +128,11 @@ func (g *Group) explainProtocols(err error) error {
 				theirs = fmt.Sprintf("; they use %q", group.Protocol)
 			}
 		}
+		if theirs == "" {
+			if explained := request.ExplainGroupType(ctx, g.channel.Load(), err); explained != nil {
+				return explained
+			}
+		}
 	}
 	return fmt.Errorf("the other members of group %q do not offer %s%s; offer their protocol with another assignor or with Protocol.Name, see docs/concepts/rebalance-protocols.md: %w",
 		s.Group, strings.Join(offered, " and "), theirs, err)

@@ -42,7 +42,6 @@ func (co *Consumer) Status() []Status {
 func (co *Consumer) fetchFacts(p *partition, running bool) blocked.Facts {
 	f := co.fetcher.Facts(p.id)
 	f.Active = running
-	f.LastRefusal = co.cfg.Hooks.outputs.Last()
 	return f
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/leadership"
 	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/request"
 )
 
 // errRejoin is not a failure: another rebalance has interrupted this one.
@@ -177,6 +178,9 @@ func (e *Election) responseError(name string, code int16) error {
 		}
 		return err
 	case errors.Is(err, kerr.InconsistentGroupProtocol):
+		if explained := request.ExplainGroupType(e.ctx, e.channel, err); explained != nil {
+			return explained
+		}
 		return fmt.Errorf("group %q exists and is not an election; choose an election name that no other group uses: %w", group, err)
 	case errors.Is(err, kerr.InvalidSessionTimeout):
 		return fmt.Errorf("the brokers rejected the SessionTimeout of %s for election %q; check their group.min.session.timeout.ms and group.max.session.timeout.ms: %w", e.cfg.Settings.Session, group, err)

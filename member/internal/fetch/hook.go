@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/sideclient"
 	"github.com/groupkit/groupkit/member/internal/blocked"
 	"github.com/groupkit/groupkit/member/internal/buffer"
 	"github.com/groupkit/groupkit/member/internal/xsync"
@@ -19,7 +20,8 @@ import (
 
 // A Hook is the kgo hook that follows the client's fetches. Pass it to kgo.WithHooks. The zero value is ready to use.
 type Hook struct {
-	sizes buffer.Sizer
+	sizes    buffer.Sizer
+	refusals sideclient.RefusalHook
 
 	// Set by attach, with mu held.
 	maxWait  time.Duration // kgo.FetchMaxWait
@@ -64,7 +66,8 @@ func (h *Hook) update(node int32, change func(b *broker, now time.Time)) {
 }
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.
-func (h *Hook) OnBrokerConnect(to kgo.BrokerMetadata, took time.Duration, _ net.Conn, err error) {
+func (h *Hook) OnBrokerConnect(to kgo.BrokerMetadata, took time.Duration, conn net.Conn, err error) {
+	h.refusals.OnBrokerConnect(to, took, conn, err)
 	h.update(to.NodeID, func(b *broker, now time.Time) { b.dialed(now, took, err) })
 }
 
@@ -122,17 +125,18 @@ func (h *Hook) fetchEnded(node int32, e2e kgo.BrokerE2E) {
 func (h *Hook) facts() blocked.Facts {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return blocked.Facts{LastWire: h.failure, Saturated: h.saturated}
+	return blocked.Facts{LastWire: h.failure, Saturated: h.saturated, LastRefusal: h.refusals.Last()}
 }
 
 // refusal returns the last connection that a broker refused or let time out, unless a fetch has succeeded since.
 func (h *Hook) refusal(node int32) blocked.TimedError {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if b := h.brokers[node]; b != nil {
-		return b.refused
+	refused := h.refusals.Of(node)
+	if b := h.brokers[node]; b != nil && b.succeeded.After(refused.At) {
+		return blocked.TimedError{}
 	}
-	return blocked.TimedError{}
+	return blocked.TimedError{Err: refused.Err, At: refused.At}
 }
 
 // snapshot returns a copy of each broker's state.

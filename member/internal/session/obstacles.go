@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -48,7 +49,8 @@ func (s *Session) reportObstacles(ctx context.Context) {
 
 // findObstacle returns why the client cannot try to join, or nil.
 func (s *Session) findObstacle(ctx context.Context) error {
-	topics := s.cfg.Topics
+	topics := s.client.GetConsumeTopics() // they can change at run time
+	slices.Sort(topics)
 	patterns := kgox.Value[bool](s.client, kgo.ConsumeRegex)
 	if patterns {
 		topics = nil
@@ -85,11 +87,14 @@ func (s *Session) CheckTopics(ctx context.Context, topics ...string) error {
 	defer cancel()
 	req := kgox.MetadataRequest(topics...)
 	resp, err := req.RequestWith(ctx, s.cfg.Channel)
+	if s.cfg.Channel.SeedIsController(ctx, err) {
+		return errors.New("a seed broker is a KRaft controller's listener, which does not serve clients; pass a broker's port to kgo.SeedBrokers")
+	}
 	if err != nil {
 		if dialErr := s.dialErr.Load(); dialErr != nil {
 			err = *dialErr // more useful than the timeout of the retries
 		}
-		return fmt.Errorf("no broker responds; check the seed brokers, TLS and SASL in Config.Client, and the network latency: %w", kgox.ExplainRefusal(err))
+		return fmt.Errorf("no broker responds; check the seed brokers, TLS and SASL in Config.Client, and the network latency: %w", s.cfg.Channel.ExplainRefusal(err))
 	}
 	var errs []error
 	for _, topic := range resp.Topics {

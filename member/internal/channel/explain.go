@@ -1,0 +1,47 @@
+package channel
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+)
+
+// ExplainRefusal adds the likely cause to the error of a refused connection. A connection limit comes first only
+// if the client has received metadata, which proves its settings.
+func (c *Channel) ExplainRefusal(err error) error {
+	if len(c.client.DiscoveredBrokers()) == 0 {
+		return kgox.ExplainFirstRefusal(err)
+	}
+	return kgox.ExplainRefusal(err)
+}
+
+// SeedIsController reports whether a request failed with err because a seed is a KRaft controller. A controller
+// responds to ApiVersions, and closes the connection on a client's other requests.
+func (c *Channel) SeedIsController(ctx context.Context, err error) bool {
+	_, closed := errors.AsType[*kgo.ErrFirstReadEOF](err)
+	if !closed || len(c.client.DiscoveredBrokers()) > 0 {
+		return false
+	}
+	req := kmsg.NewPtrApiVersionsRequest()
+	req.ClientSoftwareName, req.ClientSoftwareVersion = "groupkit", "unknown" // brokers reject empty values
+	resp, err := req.RequestWith(ctx, c)
+	if err != nil {
+		return false
+	}
+	serves := func(key kmsg.Key) bool {
+		return slices.ContainsFunc(resp.ApiKeys, func(api kmsg.ApiVersionsResponseApiKey) bool { return api.ApiKey == key.Int16() })
+	}
+	return serves(kmsg.Vote) && !serves(kmsg.Metadata)
+}
+
+// CoordinatorErr returns why the last attempt to reach the coordinator failed, or nil if it succeeded. Route.Send
+// returns that error only after its retries.
+func (c *Channel) CoordinatorErr() (err error) {
+	c.update(func(co *coordinator) { err = co.unreachable })
+	return err
+}
