@@ -20,8 +20,8 @@ type balancerConfig struct {
 }
 
 // BalancerLogger makes a [Balancer] log each assignment that it computes, each
-// failure of the assignor, and each member with unreadable metadata. The
-// default is no logging.
+// failure of the assignor, and each member with unreadable metadata. By
+// default, only the failures are logged, to [slog.Default].
 func BalancerLogger(logger *slog.Logger) BalancerOption {
 	return func(cfg *balancerConfig) { cfg.logger = logger }
 }

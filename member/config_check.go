@@ -108,6 +108,14 @@ func (cfg *Config) check() error {
 	return errors.Join(errs...)
 }
 
+// checkDeadLetterPolicy returns an error if DeadLetterTopic has no effect. Such a config is valid.
+func (cfg *Config) checkDeadLetterPolicy() error {
+	if cfg.DeadLetterTopic == "" || cfg.OnFailure != nil {
+		return nil
+	}
+	return errors.New("Config.DeadLetterTopic has no effect without Config.OnFailure: set that to member.DeadLetterPermanent")
+}
+
 // consumesDeadLetters returns the entry of Topics that matches DeadLetterTopic. It trusts
 // kgo.ConsumeExcludeTopics to exclude that topic.
 func (cfg *Config) consumesDeadLetters() (by string, consumes bool) {

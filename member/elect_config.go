@@ -95,7 +95,7 @@ type ElectionConfig struct {
 	// reported the end of its term, as it does after Resign.
 	TakeoverDelay time.Duration
 
-	// Logger logs each event. The default is no logging.
+	// Logger logs each event. For the default, see [HooksConfig.Logger].
 	Logger *slog.Logger
 }
 

@@ -154,6 +154,6 @@ func errAttrs(err error) []slog.Attr {
 }
 
 // logPanic logs a panic that the member recovers from without an event.
-func logPanic(logger *slog.Logger, group, message, in string, value any) {
-	logger.LogAttrs(context.Background(), slog.LevelError, message, append(errAttrs(panicked(in, value)), slog.String("group", group))...)
+func logPanic(logger *slog.Logger, group, message string, err error) {
+	logger.LogAttrs(context.Background(), slog.LevelError, message, append(errAttrs(err), slog.String("group", group))...)
 }

@@ -1,7 +1,6 @@
 package member
 
 import (
-	"cmp"
 	"log/slog"
 	"slices"
 	"time"
@@ -312,7 +311,7 @@ type Event struct {
 
 // newEmitter returns an emitter that delivers to the user's logger and OnEvent, either of which may be nil.
 func newEmitter(cfg events.Config, onEvent func(Event)) *events.Emitter {
-	cfg.Logger = orDiscard(cfg.Logger)
+	cfg.Logger = loggerFor(cfg.Logger, onEvent)
 	cfg.Panicked = panicked
 	cfg.ErrAttrs = errAttrs
 	if onEvent != nil {
@@ -321,8 +320,15 @@ func newEmitter(cfg events.Config, onEvent func(Event)) *events.Emitter {
 	return events.New(cfg)
 }
 
-func orDiscard(logger *slog.Logger) *slog.Logger {
-	return cmp.Or(logger, slog.New(slog.DiscardHandler))
+// loggerFor returns the user's logger, or else the default; see HooksConfig.Logger.
+func loggerFor(logger *slog.Logger, onEvent func(Event)) *slog.Logger {
+	switch {
+	case logger != nil:
+		return logger
+	case onEvent != nil:
+		return slog.New(slog.DiscardHandler)
+	}
+	return events.NewDefaultLogger()
 }
 
 // newEvent copies everything that the member may still use. Plan and Stats are copies already.

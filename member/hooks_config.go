@@ -101,7 +101,7 @@ type HooksConfig struct {
 	// counts as a failure. The member then emits [EventLeadFailed] and restarts
 	// Lead with the same ctx and term, after a backoff that doubles from 1 s to
 	// 30 s. A run longer than 30 s resets the backoff. The return value is
-	// ignored once ctx is canceled.
+	// ignored once ctx is canceled. A [Member] reports the failure in [Health.Err].
 	//
 	// Lead runs on its own goroutine, never concurrently with itself, and does
 	// not block rebalances. It must not call Close, which waits for it.
@@ -164,8 +164,11 @@ type HooksConfig struct {
 	// called again until it has returned.
 	PlanTimeout time.Duration
 
-	// Logger logs each event, and the stack traces of recovered panics. The
-	// default is no logging.
+	// Logger logs each event, and the stack traces of recovered panics.
+	//
+	// If neither Logger nor OnEvent is set, warnings and errors go to
+	// [slog.Default], and a cause that repeats is logged at most once a minute. With
+	// only OnEvent, nothing is logged. For silence, use slog.New(slog.DiscardHandler).
 	Logger *slog.Logger
 }
 

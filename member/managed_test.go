@@ -135,9 +135,12 @@ func TestManagedHealthNamesAConnectionLimit(t *testing.T) {
 					}
 				})
 				r := startRun(t, cluster, nil, ignore, append([]kgo.Opt{kgo.Dialer(link.Dial)}, defaultTimeouts...)...)
-				time.Sleep(4 * time.Minute)
-				if h := r.Health(); !strings.Contains(h.String(), "connection limit") {
-					t.Errorf("the member is %v, want it to name the connection limit", h)
+				time.Sleep(time.Minute)
+				for second := range 180 {
+					time.Sleep(time.Second)
+					if h := r.Health(); !strings.Contains(h.String(), "connection limit") {
+						t.Fatalf("in second %d, the member is %v, want it to name the connection limit", second, h)
+					}
 				}
 			})
 		})

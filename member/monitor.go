@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/member/internal/faults"
 	"github.com/groupkit/groupkit/member/internal/monitor"
 )
 
@@ -97,12 +98,14 @@ const (
 )
 
 // monitors adapts Config.Monitors, and returns nil if there are none.
-func (cfg *Config) monitors() *monitor.Set {
+func (cfg *Config) monitors(board *faults.Board) *monitor.Set {
 	if len(cfg.Monitors) == 0 {
 		return nil
 	}
-	set := &monitor.Set{Panicked: func(p any) {
-		logPanic(cfg.Logger, cfg.Group, "a Monitor failed; record processing continues", "a Monitor", p)
+	set := &monitor.Set{Faults: board, Panicked: func(p any) {
+		err := panicked("a Monitor", p)
+		board.Recur(faults.Monitor, err)
+		logPanic(cfg.Logger, cfg.Group, "a Monitor failed; record processing continues", err)
 	}}
 	for _, m := range cfg.Monitors {
 		set.Funcs = append(set.Funcs, func(ctx context.Context, records []*kgo.Record) (context.Context, monitor.Reporter) {

@@ -1,11 +1,11 @@
 package member
 
 import (
-	"fmt"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/member/internal/faults"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
@@ -24,7 +24,7 @@ const (
 )
 
 // orderKey wraps OrderKey, if it is set, in a function that returns false instead of panicking.
-func (cfg *Config) orderKey() func(*kgo.Record) ([]byte, bool) {
+func (cfg *Config) orderKey(board *faults.Board) func(*kgo.Record) ([]byte, bool) {
 	if cfg.OrderKey == nil {
 		return nil
 	}
@@ -34,17 +34,20 @@ func (cfg *Config) orderKey() func(*kgo.Record) ([]byte, bool) {
 		topic := record.Topic
 		partition := record.Partition
 		offset := record.Offset
+		defer board.Enter(faults.OrderKey).Exit()
 		defer func() {
 			p := recover()
 			if p == nil {
 				return
 			}
+			err := panicked("OrderKey", p)
+			board.Recur(faults.OrderKey, err)
 			mu.Lock()
-			allowed := logged.Allow(fmt.Errorf("%v", p))
+			allowed := logged.Allow(err)
 			mu.Unlock()
 			if allowed {
 				logger := cfg.Logger.With("topic", topic, "partition", partition, "offset", offset)
-				logPanic(logger, cfg.Group, "OrderKey failed; handling the record alone", "OrderKey", p)
+				logPanic(logger, cfg.Group, "OrderKey failed; handling the record alone", err)
 			}
 		}()
 		return cfg.OrderKey(record), true

@@ -11,6 +11,7 @@ import (
 	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/autobalance"
 	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/faults"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 	"github.com/groupkit/groupkit/member/internal/request"
 )
@@ -31,6 +32,8 @@ func (g *Group) autoBalance(t *term, s kgox.Settings) {
 	}
 	defer g.cfg.Owner.AutoBalance.Forget()
 	defer g.cfg.Owner.Scaler.Resign()
+	board := g.events.Faults()
+	defer board.Set(faults.AutoBalance, nil)
 	ctx := t.Context()
 	var failures int
 	var proposed time.Time
@@ -45,13 +48,16 @@ func (g *Group) autoBalance(t *term, s kgox.Settings) {
 			err = g.checkLoad(t, s, &proposed)
 		}
 		if err == nil {
+			board.Set(faults.AutoBalance, nil)
 			failures = 0
 			continue
 		}
+		err = fmt.Errorf("cannot determine the load: %w", err)
+		board.Set(faults.AutoBalance, err)
 		failures++
 		isPowerOfTwo := failures&(failures-1) == 0 // report ever less often
 		if ctx.Err() == nil && isPowerOfTwo {
-			t.Emit(events.Event{Kind: events.LoadUnknown, Err: fmt.Errorf("cannot determine the load: %w", err)})
+			t.Emit(events.Event{Kind: events.LoadUnknown, Err: err})
 		}
 	}
 }

@@ -38,6 +38,7 @@ func (b *balancer) JoinGroupMetadata(topics []string, current map[string][]int32
 		g.joining(topics)
 		g.static.prepare(g.ctx, g.channel.Load(), topics)
 		g.note = g.joinNote()
+		g.topics = slices.Sorted(slices.Values(topics))
 	}
 	owned := groupmeta.List(current)
 

@@ -101,6 +101,7 @@ type Group struct {
 	channel atomic.Pointer[channel.Channel] // has its client before Attach
 	static  staticJoin
 	note    memberbytes.JoinNote // of the JoinGroup in progress; used only by kgo's group goroutine
+	topics  []string             // its sorted subscription; likewise
 
 	mu             sync.Mutex
 	client         *kgo.Client // nil before Attach

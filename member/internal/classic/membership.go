@@ -14,6 +14,7 @@ import (
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/faults"
 	"github.com/groupkit/groupkit/member/internal/lease"
 	"github.com/groupkit/groupkit/member/internal/request"
 	"github.com/groupkit/groupkit/member/internal/shutdown"
@@ -31,6 +32,7 @@ func (g *Group) joinedLocked() {
 
 // forgetMembership records that the member is out of the group, and reports whether it was in.
 func (g *Group) forgetMembership() (was bool) {
+	g.events.Faults().Set(faults.Assignment, nil)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	was = g.membership.joined

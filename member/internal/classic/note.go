@@ -7,6 +7,7 @@ import (
 
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/faults"
 	"github.com/groupkit/groupkit/member/internal/safecall"
 )
 
@@ -24,10 +25,12 @@ func (g *Group) joinNote() (note memberbytes.JoinNote) {
 		note.Unstarted = owner.Unstarted()
 		note.WarmUpMillis = int32(min(owner.WarmUpTimeout.Milliseconds(), math.MaxInt32))
 	}
+	g.events.Faults().Set(faults.JoinData, nil)
 	if g.cfg.JoinData == nil {
 		return note
 	}
 	err := safecall.Run("JoinData", g.cfg.Panicked, func() error {
+		defer g.events.Faults().Enter(faults.JoinData).Exit()
 		if note.Data = bytes.Clone(g.cfg.JoinData()); len(note.Data) > maxJoinData {
 			return fmt.Errorf("JoinData returned %d bytes: return at most %d", len(note.Data), maxJoinData)
 		}
@@ -35,7 +38,7 @@ func (g *Group) joinNote() (note memberbytes.JoinNote) {
 	})
 	if err != nil {
 		note.Data = nil
-		g.events.Emit(events.Event{Kind: events.DataDropped, Err: fmt.Errorf("joining without data: %w", err)})
+		g.reportDropped(fmt.Errorf("joining without data: %w", err))
 	}
 	return note
 }
@@ -59,7 +62,13 @@ func (g *Group) addNote(userData []byte, generation int32, report bool) []byte {
 		dropped = "data and warm-ups"
 	}
 	if report {
-		g.events.Emit(events.Event{Kind: events.DataDropped, Err: fmt.Errorf("joining without %s: %w; use fewer labels or less JoinData", dropped, err)})
+		g.reportDropped(fmt.Errorf("joining without %s: %w; use fewer labels or less JoinData", dropped, err))
 	}
 	return joined
+}
+
+// reportDropped reports data that the leader lacks until the member's next JoinGroup.
+func (g *Group) reportDropped(err error) {
+	g.events.Faults().Set(faults.JoinData, err)
+	g.events.Emit(events.Event{Kind: events.DataDropped, Err: err})
 }

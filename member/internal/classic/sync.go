@@ -1,8 +1,13 @@
 package classic
 
 import (
+	"fmt"
+	"log/slog"
+	"slices"
+
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/faults"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 	"github.com/groupkit/groupkit/member/internal/leadership"
 	"github.com/groupkit/groupkit/member/internal/lease"
@@ -72,6 +77,9 @@ func (g *Group) synced(s syncResult) {
 		e.Generation = info.Generation
 	}
 	g.events.Emit(e)
+	if !rejoin { // otherwise the assignment may be that of a static member's previous process
+		g.checkSubscribed(owned)
+	}
 	if g.cfg.Owner != nil {
 		g.cfg.Owner.Assigned(traits, owned, s.AssignmentNote)
 	}
@@ -88,6 +96,23 @@ func (g *Group) synced(s syncResult) {
 	if rejoin && client != nil {
 		client.ForceRebalance()
 	}
+}
+
+// checkSubscribed reports partitions of a topic that the member's JoinGroup did not list. That list includes
+// retry topics and the matches of patterns, and is unaffected by topics that were added or purged since.
+func (g *Group) checkSubscribed(owned []assign.TopicPartitions) {
+	i := slices.IndexFunc(owned, func(tp assign.TopicPartitions) bool {
+		_, subscribed := slices.BinarySearch(g.topics, tp.Topic)
+		return !subscribed && len(tp.Partitions) > 0
+	})
+	if i < 0 || g.events.ServerSide() { // the broker applies a new subscription in several steps
+		g.events.Faults().Set(faults.Assignment, nil)
+		return
+	}
+	err := fmt.Errorf("the member was assigned %s[%d], but does not subscribe to that topic; fix the group leader's assignor, or give all members the same topics", owned[i].Topic, owned[i].Partitions[0])
+	g.events.Faults().Set(faults.Assignment, err)
+	_, s := g.attached()
+	g.events.Warn("the leader sent an invalid assignment", slog.String("group", s.Group), slog.Any("err", err))
 }
 
 // followLocked handles a rebalance that another member led. It reports whether this is a static member's

@@ -1,13 +1,16 @@
 package classic
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/channel"
+	"github.com/groupkit/groupkit/member/internal/faults"
 	"github.com/groupkit/groupkit/member/internal/lease"
 	"github.com/groupkit/groupkit/member/internal/planner"
 	"github.com/groupkit/groupkit/member/internal/request"
@@ -17,6 +20,8 @@ import (
 // restart at 1 (GroupMetadataManager.maybeDeleteEmptyClassicGroup and maybeDeleteEmptyConsumerGroup).
 // Only its offsets survive. So the metadata of each commit carries a number that no fencing token so
 // far exceeds, and a leader reads all of them before its term begins.
+
+var errTokenUnconfirmed = errors.New("the coordinator does not confirm the group's members")
 
 // issueToken sets the fencing token of t, and has the Owner store it. If the coordinator rejects the
 // request for the offsets, the token stays the generation.
@@ -36,8 +41,10 @@ func (g *Group) issueToken(t *term, source lease.Classic, blocked func()) (retry
 		if done {
 			break
 		}
+		g.events.Faults().Attempt(faults.FencingToken, "determine the fencing token, so the leader's term cannot begin", cmp.Or(err, errTokenUnconfirmed))
 		xtime.Sleep(t.Context(), s.Heartbeat/10)
 	}
+	g.events.Faults().Set(faults.FencingToken, nil)
 	g.mu.Lock()
 	t.rebalances = nil
 	g.mu.Unlock()

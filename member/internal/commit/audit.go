@@ -1,6 +1,7 @@
 package commit
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -81,36 +82,34 @@ func (c *Committer) audit(ctx context.Context, parts []Partition) error {
 // Once a KIP-848 group is empty, Kafka deletes each offset that was last committed more than
 // offsets.retention.minutes ago, so a short restart would lose those of quiet partitions. A classic group
 // counts from when it became empty.
-func (c *Committer) renew(ctx context.Context, parts []Partition, age time.Duration) {
+func (c *Committer) renew(ctx context.Context, parts []Partition, age time.Duration) error {
 	if !c.cfg.Renew {
-		return
+		return nil
 	}
-	c.recommit(ctx, parts, func(o Offsets) bool { return time.Since(o.CommittedAt) >= age })
+	return c.recommit(ctx, parts, func(o Offsets) bool { return time.Since(o.CommittedAt) >= age })
 }
 
 // recommit commits the committed offsets of the partitions that are due again, with new metadata.
-func (c *Committer) recommit(ctx context.Context, parts []Partition, due func(Offsets) bool) {
+func (c *Committer) recommit(ctx context.Context, parts []Partition, due func(Offsets) bool) error {
 	quiet := func(o Offsets) bool {
 		return o.committable() && o.Committed.Offset >= 0 && due(o)
 	}
 	parts = slices.DeleteFunc(slices.Clone(parts), func(p Partition) bool { return !quiet(p.Offsets()) })
 	if len(parts) == 0 {
-		return
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.settings.Session/3)
 	defer cancel()
 
 	// Only offsets that the coordinator still has: a recreated topic must not inherit an old position.
 	stored := make(map[Partition]int64)
-	_ = c.eachStored(ctx, parts, func(p Partition, commit request.Commit) { stored[p] = commit.Offset })
+	fetchErr := c.eachStored(ctx, parts, func(p Partition, commit request.Commit) { stored[p] = commit.Offset })
 	err := c.commit(ctx, parts, func(p Partition) (kgo.EpochOffset, bool) {
 		o := p.Offsets()
 		offset, found := stored[p]
 		return o.Committed, quiet(o) && found && offset == o.Committed.Offset
 	})
-	if err != nil {
-		c.cfg.Logger.Debug("the offsets of quiet partitions were not renewed", "group", c.settings.Group, "err", err)
-	}
+	return cmp.Or(fetchErr, err)
 }
 
 // eachStored calls f with each offset that the coordinator returns, while no commit is in flight.

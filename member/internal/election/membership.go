@@ -108,7 +108,7 @@ func (e *Election) newTermLocked(m *membership, generation int32, token int64) *
 		e.emit(event)
 	})
 	t.SetToken(token)
-	t.Bind(leadership.Binding{Lease: m.lease, Previous: e.term, Source: e.heartbeats(m), Lost: m.cancel})
+	t.Bind(leadership.Binding{Lease: m.lease, Previous: e.term, Source: e.heartbeats(m), Lost: m.cancel, Faults: e.cfg.Events.Faults()})
 	return t
 }
 

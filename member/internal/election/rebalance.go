@@ -155,7 +155,7 @@ func (e *Election) renewSession(ctx context.Context, joined *kmsg.JoinGroupRespo
 }
 
 func (e *Election) noResponse(name string, err error) error {
-	return fmt.Errorf("the coordinator of election %q did not respond to %s: %w", e.cfg.Settings.Group, name, err)
+	return fmt.Errorf("the coordinator of election %q did not respond to %s: %w", e.cfg.Settings.Group, name, e.channel.ExplainRefusal(err))
 }
 
 // responseError handles the error code in the response to the named request.

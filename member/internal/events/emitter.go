@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/faults"
 	"github.com/groupkit/groupkit/member/internal/safecall"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
@@ -31,8 +32,10 @@ type Config struct {
 // An Emitter delivers events in order, and tracks the state that they lead to.
 type Emitter struct {
 	cfg        Config
+	faults     faults.Board
 	delivering xsync.Mutex // held while OnEvent runs; taken before mu
 	closeOnce  sync.Once
+	panics     int    // consecutive panics of OnEvent; guarded by delivering
 	closing    *Event // the Closed event, while it waits for a term to finish; guarded by delivering
 
 	mu       sync.Mutex
@@ -43,7 +46,19 @@ type Emitter struct {
 
 // New returns an emitter in StateJoining.
 func New(cfg Config) *Emitter {
-	return &Emitter{cfg: cfg, machine: machine{phase: StateJoining, serverSide: cfg.ConsumerProtocol}, settings: kgox.Settings{Group: cfg.Group}}
+	em := &Emitter{cfg: cfg, machine: machine{phase: StateJoining, serverSide: cfg.ConsumerProtocol}, settings: kgox.Settings{Group: cfg.Group}}
+	em.faults.Log = em.logFault
+	return em
+}
+
+// Faults returns the board for lasting failures, which logs to the emitter's logger.
+func (em *Emitter) Faults() *faults.Board { return &em.faults }
+
+func (em *Emitter) logFault(message string, err error) {
+	em.mu.Lock()
+	group := em.settings.Group
+	em.mu.Unlock()
+	em.Warn(message, slog.String("group", group), slog.Any("err", err))
 }
 
 // Attach makes later events name the client. identity returns its current member ID and generation.
@@ -82,12 +97,40 @@ func (em *Emitter) deliver(e Event) {
 	if em.cfg.OnEvent == nil {
 		return
 	}
+	err := em.callOnEvent(e)
+	em.noteOnEvent(err)
+	if err != nil {
+		logger.LogAttrs(ctx, slog.LevelError, em.cfg.Name, em.cfg.ErrAttrs(err)...)
+	}
+}
+
+func (em *Emitter) callOnEvent(e Event) (err error) {
+	defer em.faults.Enter(faults.OnEvent).Exit()
 	defer func() { // the goroutine is often kgo's, where a panic would end the process
 		if p := recover(); p != nil {
-			logger.LogAttrs(ctx, slog.LevelError, em.cfg.Name, em.cfg.ErrAttrs(em.cfg.Panicked("OnEvent", p))...)
+			err = em.cfg.Panicked("OnEvent", p)
 		}
 	}()
 	em.cfg.OnEvent(e)
+	return nil
+}
+
+// noteOnEvent records the result of a call. A stable group has no events, so consecutive panics do not expire
+// until a call has returned.
+func (em *Emitter) noteOnEvent(err error) {
+	if err == nil {
+		if em.panics > 1 {
+			em.faults.Retrying(faults.OnEvent, 0)
+		}
+		em.panics = 0
+		return
+	}
+	em.panics++
+	if em.panics > 1 {
+		em.faults.Set(faults.OnEvent, err)
+	} else {
+		em.faults.Recur(faults.OnEvent, err)
+	}
 }
 
 // Warn logs a warning that has no event.

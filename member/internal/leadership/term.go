@@ -15,6 +15,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/faults"
 	"github.com/groupkit/groupkit/member/internal/lease"
 	"github.com/groupkit/groupkit/member/internal/safecall"
 	"github.com/groupkit/groupkit/member/internal/xsync"
@@ -48,6 +49,8 @@ type Binding struct {
 	Source   lease.Classic
 	// Lost ends the term when Check finds that the member was evicted.
 	Lost func(cause error)
+	// Faults, if set, receives the failures of Lead.
+	Faults *faults.Board
 }
 
 // A Term is one period of leadership.
@@ -154,8 +157,16 @@ func (t *Term) Lead(lead LeadFunc, panicked safecall.PanicFunc) {
 		return
 	}
 	ctx := t.binding.Lease.Context(t.ctx)
+	board := cmp.Or(t.binding.Faults, new(faults.Board))
+	returned := t.watchEnd(board)
+	defer returned()
+
 	var done error
+	var lasted time.Duration // the last call
 	safecall.Restart(ctx, "Lead", panicked, func() error {
+		board.Retrying(faults.Lead, lasted)
+		began := time.Now()
+		defer func() { lasted = time.Since(began) }()
 		err := lead(&callstate.Untracked{Context: ctx}, t)
 		if errors.Is(err, ErrDone) {
 			done = err
@@ -163,10 +174,24 @@ func (t *Term) Lead(lead LeadFunc, panicked safecall.PanicFunc) {
 		}
 		return cmp.Or(err, errReturnedEarly)
 	}, func(err error, delay time.Duration) {
+		board.Set(faults.Lead, fmt.Errorf("the Lead function failed: %w", err))
 		t.Emit(events.Event{Kind: events.LeadFailed, Err: err, Reason: fmt.Sprintf("restarting Lead in %s", delay)})
 	})
 	if done != nil && ctx.Err() == nil {
 		t.Emit(events.Event{Kind: events.LeadDone, Err: done})
+	}
+}
+
+// watchEnd reports a Lead that outlasts t. The result clears all faults of Lead.
+func (t *Term) watchEnd(board *faults.Board) (returned func()) {
+	outlasting := make(chan *faults.Calls, 1)
+	stop := context.AfterFunc(t.ctx, func() { outlasting <- board.Enter(faults.Lead) })
+	return func() {
+		board.Set(faults.Lead, nil)
+		if !stop() {
+			call := <-outlasting
+			call.Exit()
+		}
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/member/internal/callstate"
+	"github.com/groupkit/groupkit/member/internal/faults"
 )
 
 // A Set holds a member's monitors.
@@ -16,6 +17,8 @@ type Set struct {
 	Funcs []Func
 	// Panicked is called with the value of each recovered panic.
 	Panicked func(value any)
+	// Faults, if set, is told of each call, to detect hangs.
+	Faults *faults.Board
 }
 
 // A Func is a member.Monitor. done may be nil.
@@ -26,6 +29,9 @@ type Func func(ctx context.Context, records []*kgo.Record) (values context.Conte
 type Reporter interface{ Report(Call) }
 
 func (set *Set) guard(call func()) {
+	if set.Faults != nil {
+		defer set.Faults.Enter(faults.Monitor).Exit()
+	}
 	defer func() {
 		if p := recover(); p != nil {
 			set.Panicked(p)

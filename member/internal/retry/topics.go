@@ -16,6 +16,7 @@ import (
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/faults"
 	"github.com/groupkit/groupkit/member/internal/request"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
@@ -51,7 +52,8 @@ func (w *Writer) maintainTopics(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		if err == nil { // otherwise the Waiting event reports that no broker responds
+		w.events.Faults().Attempt(faults.RetryTopicCheck, "check or create the retry topics", err)
+		if err == nil {
 			w.setProblems(found.problems)
 		}
 
@@ -83,7 +85,13 @@ func (w *Writer) setProblems(problems map[string]error) {
 	reported := w.problems
 	w.problems = problems
 	w.mu.Unlock()
-	for _, topic := range slices.Sorted(maps.Keys(problems)) {
+	topics := slices.Sorted(maps.Keys(problems))
+	var first error
+	if len(topics) > 0 {
+		first = problems[topics[0]]
+	}
+	w.events.Faults().Set(faults.RetryTopics, first)
+	for _, topic := range topics {
 		if err := problems[topic]; reported[topic] == nil || reported[topic].Error() != err.Error() {
 			w.events.Emit(events.Event{Kind: events.RetryTopic, Topic: topic, Err: err})
 		}
@@ -211,6 +219,7 @@ func retryAdvice(err error) string {
 // watchDeadLetterTopic reports an unusable dead-letter topic until it is fixed, because the first failed
 // record may come much later.
 func (w *Writer) watchDeadLetterTopic(ctx context.Context) {
+	defer w.events.Faults().Set(faults.DeadLetterTopic, nil)
 	reported := ""
 	for denials := 0; ; {
 		err := w.checkDeadLetterTopic(ctx)
@@ -219,8 +228,9 @@ func (w *Writer) watchDeadLetterTopic(ctx context.Context) {
 		}
 		if err.Error() != reported {
 			reported = err.Error()
-			w.events.Emit(events.Event{Kind: events.DeadLetterTopic, Topic: w.cfg.DeadLetterTopic,
-				Err: fmt.Errorf("cannot write dead-letter records to topic %q; %s: %w", w.cfg.DeadLetterTopic, Advice(err), err)})
+			problem := fmt.Errorf("cannot write dead-letter records to topic %q; %s: %w", w.cfg.DeadLetterTopic, Advice(err), err)
+			w.events.Faults().Set(faults.DeadLetterTopic, problem)
+			w.events.Emit(events.Event{Kind: events.DeadLetterTopic, Topic: w.cfg.DeadLetterTopic, Err: problem})
 		}
 		pause := checkInterval
 		if request.IsDenied(err) {

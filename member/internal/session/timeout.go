@@ -2,6 +2,7 @@ package session
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -9,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/xtime"
+	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/faults"
 	"github.com/groupkit/groupkit/member/internal/request"
 	"github.com/groupkit/groupkit/member/internal/safecall"
 )
@@ -22,6 +25,9 @@ const (
 	// applies from the next heartbeat.
 	timeoutRefresh = 30 * time.Second
 )
+
+// errNotReturned is normal for some implementations of Kafka's protocol.
+var errNotReturned = errors.New("the brokers did not return")
 
 // brokerTiming holds the brokers' KIP-848 settings.
 type brokerTiming struct {
@@ -63,6 +69,7 @@ func (s *Session) followBrokerTimeout(ctx context.Context) {
 func (s *Session) readOncePermitted(ctx context.Context) error {
 	for denials := 1; ; denials++ {
 		err := s.readBrokerTimeout(ctx)
+		s.noteRead(err)
 		if !request.IsDenied(err) {
 			return err
 		}
@@ -76,12 +83,24 @@ func (s *Session) readOncePermitted(ctx context.Context) error {
 	}
 }
 
+// noteRead reports a request that keeps failing. Neither the permission nor the config is required.
+func (s *Session) noteRead(err error) {
+	if request.IsDenied(err) || errors.Is(err, errNotReturned) {
+		err = nil
+	}
+	s.cfg.Events.Faults().Attempt(faults.SessionTimeout, "read the group's session timeout", err)
+}
+
 func (s *Session) noteUnreadable(err error, delay time.Duration) {
 	s.mu.Lock()
 	s.broker.unreadable = true
 	session, _ := s.timeoutBoundsLocked()
 	s.mu.Unlock()
-	s.cfg.Logger.Warn("cannot read the group's session timeout from the brokers; using the last known value", "group", s.cfg.Group, "session", session, "again in", delay, "err", err)
+	ctx := context.Background()
+	if errors.Is(err, errNotReturned) {
+		ctx = events.Advice()
+	}
+	s.cfg.Logger.WarnContext(ctx, "cannot read the group's session timeout from the brokers; using the last known value", "group", s.cfg.Group, "session", session, "again in", delay, "err", err)
 	s.warnOfShortTimeout()
 }
 
@@ -154,5 +173,5 @@ func brokerSession(ctx context.Context, brokers kmsg.Requestor, group string) (t
 			}
 		}
 	}
-	return 0, fmt.Errorf("the brokers did not return %s of group %q", name, group)
+	return 0, fmt.Errorf("%w %s of group %q", errNotReturned, name, group)
 }
