@@ -53,3 +53,23 @@ groups:
           severity: ticket
         annotations:
           summary: The leader of group {{ $labels.group }} cannot determine the load, so it does not balance by load. Its log gives the cause.
+
+      # Based on events, so that it also covers Hooks and elections.
+      - alert: MemberLeadFailing
+        expr: sum by (group) (increase(groupkit_events_total{kind="lead-failed"}[5m])) > 0
+        for: 10m
+        labels:
+          severity: ticket
+        annotations:
+          summary: The Lead function of group {{ $labels.group }} keeps failing. The leader's log or Health().Err gives the cause.
+
+      # Any other lasting failure. Averaged, because the gauge is 0 while a record is being retried.
+      - alert: MemberDegraded
+        expr: >-
+          avg_over_time(groupkit_degraded[5m]) > 0.5
+          unless on (group) ALERTS{alertname=~"MemberAssignorFailing|MemberLoadUnknown|MemberLeadFailing"}
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: A member of group {{ $labels.group }} is ready, but a callback or background task keeps failing. Its log or Health().Err gives the cause.

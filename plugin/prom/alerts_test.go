@@ -75,6 +75,16 @@ func (s *scene) failAssignor(lasts time.Duration) {
 	})}}
 }
 
+func (s *scene) failLead(lasts time.Duration) {
+	end := time.Now().Add(lasts)
+	s.cfg.Lead = func(ctx context.Context, _ member.Term) error {
+		if !time.Now().Before(end) {
+			<-ctx.Done()
+		}
+		return errors.New("down")
+	}
+}
+
 func (s *scene) pause(backlog int) {
 	s.cfg.BufferBytes = 100
 	s.started = func(m *membertest.Member) {
@@ -176,7 +186,15 @@ func TestAlertsFireForStuckMembersOnly(t *testing.T) {
 			}
 		}, nil},
 		{"assignor fails briefly", func(s *scene) { s.failAssignor(2 * time.Minute) }, nil},
+		{"Lead keeps running", func(s *scene) { s.failLead(0) }, nil},
+		{"Lead fails briefly", func(s *scene) { s.failLead(2 * time.Minute) }, nil},
 
+		{"Lead keeps failing", func(s *scene) { s.failLead(time.Hour) }, []string{`alertname="MemberLeadFailing"`}},
+		{"dead-letter topic is missing", func(s *scene) { s.cfg.DeadLetterTopic = "missing" }, []string{`alertname="MemberDegraded"`}},
+		{"OrderKey keeps panicking", func(s *scene) {
+			s.cfg.Order = member.ByKey
+			s.cfg.OrderKey = func(*kgo.Record) []byte { panic("down") }
+		}, []string{`alertname="MemberDegraded"`}},
 		{"assignor keeps failing", func(s *scene) { s.failAssignor(time.Hour) }, []string{`alertname="MemberAssignorFailing"`}},
 		{"Weights keeps failing with ReplanOnLoad", func(s *scene) {
 			s.cfg.ReplanOnLoad.Every = time.Minute

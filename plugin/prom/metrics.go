@@ -26,6 +26,8 @@
 //	groupkit_state                       gauge      by "state": 1 for the current state
 //	groupkit_health                      gauge      by "health": 1 for the current health state
 //	groupkit_ready                       gauge      1 while member.Health.Ready is true, else 0
+//	groupkit_degraded                    gauge      1 while member.Health.Err is set although the member is
+//	                                                ready and no partition is blocked, else 0
 //	groupkit_partitions_owned            gauge      partitions owned
 //	groupkit_rebalances_total            counter    by "cause": a member.CauseKind if this member was
 //	                                                the leader, else "follower"
@@ -67,6 +69,7 @@ package prom
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -94,7 +97,7 @@ type Metrics struct {
 	retries *prometheus.CounterVec
 	topics  sync.Map // the topics whose series exist
 
-	leader, term, generation, owned, leaseLeft, state, health, ready, lag, queued, calls, paused, blocked *prometheus.Desc
+	leader, term, generation, owned, leaseLeft, state, health, ready, degraded, lag, queued, calls, paused, blocked *prometheus.Desc
 
 	demand, capacity, partitionDemand, needed, limited *prometheus.Desc
 
@@ -146,6 +149,7 @@ func New(group string) *Metrics {
 		state:      gauge("state", "The member's state in its group.", "state"),
 		health:     gauge("health", "The member's health state.", "health"),
 		ready:      gauge("ready", "Whether the member is in the group and consuming all its partitions."),
+		degraded:   gauge("degraded", "Whether the member reports a failure that affects neither its readiness nor a partition."),
 		lag:        gauge("handler_lag", "Offsets between the position and the end of the partition.", "topic", "partition"),
 		queued:     gauge("handler_queued_records", "Records that were fetched but not yet handled.", "topic", "partition"),
 		calls:      gauge("handler_seconds", "Age of the in-flight handler call, or 0 if there is none.", "topic", "partition"),
@@ -269,7 +273,7 @@ func (m *Metrics) Describe(to chan<- *prometheus.Desc) {
 	for _, c := range m.counters() {
 		c.Describe(to)
 	}
-	for _, d := range []*prometheus.Desc{m.leader, m.term, m.generation, m.owned, m.leaseLeft, m.state, m.health, m.ready, m.lag, m.queued, m.calls, m.paused, m.blocked, m.demand, m.capacity, m.partitionDemand, m.needed, m.limited} {
+	for _, d := range []*prometheus.Desc{m.leader, m.term, m.generation, m.owned, m.leaseLeft, m.state, m.health, m.ready, m.degraded, m.lag, m.queued, m.calls, m.paused, m.blocked, m.demand, m.capacity, m.partitionDemand, m.needed, m.limited} {
 		to <- d
 	}
 }
@@ -332,7 +336,10 @@ func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 			send(m.limited, number(limit == scale.Limit), limit.String())
 		}
 	}
-	for _, p := range watched.Partitions() {
+	statuses := watched.Partitions()
+	anyBlocked := slices.ContainsFunc(statuses, func(p member.PartitionStatus) bool { return p.Blocked != "" })
+	send(m.degraded, number(health.Err != nil && health.Ready() && !anyBlocked))
+	for _, p := range statuses {
 		n := strconv.Itoa(int(p.Partition))
 		if measured {
 			send(m.partitionDemand, p.Demand, p.Topic, n)
