@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -200,6 +202,19 @@ func TestJoinFailureLeadsWithTheLikeliestCause(t *testing.T) {
 			respondWith(s, func(resp *kmsg.ApiVersionsResponse) {
 				resp.ApiKeys = []kmsg.ApiVersionsResponseApiKey{{ApiKey: kmsg.ApiVersions.Int16(), MaxVersion: 4}, {ApiKey: kmsg.Vote.Int16()}}
 			})
+		},
+		"advertised.listeners.*no such host": func(s *scene) {
+			reachable, err := kgo.NewClient(s.Client()...)
+			if err != nil {
+				s.t.Fatal(err)
+			}
+			s.t.Cleanup(reachable.Close)
+			s.cfg.Client = []kgo.Opt{kgo.SeedBrokers("seed:9092"), kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+				if address != "seed:9092" {
+					return nil, &net.OpError{Op: "dial", Net: network, Err: errors.New("no such host")}
+				}
+				return kgox.DialerOf(reachable)(ctx, network, s.Fake().ListenAddrs()[0])
+			})}
 		},
 		"belongs to a share group": func(s *scene) {
 			respondWith(s, func(resp *kmsg.JoinGroupResponse) { resp.ErrorCode = kerr.InconsistentGroupProtocol.Code })

@@ -123,7 +123,8 @@ var parts = []struct {
 	}},
 	{"Lead after its term", alsoElections, onlyHang, "Lead has not returned", func(s *scene) {
 		evict := sync.OnceFunc(func() {
-			s.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.UnknownMemberID, Count: 6})
+			fault := s.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.UnknownMemberID, Count: -1})
+			time.AfterFunc(5*time.Second, fault.Remove)
 		})
 		s.cfg.Lead = func(context.Context, member.Term) error {
 			evict()

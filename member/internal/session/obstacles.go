@@ -64,7 +64,7 @@ func (s *Session) findObstacle(ctx context.Context) error {
 	return s.checkCoordinator(ctx)
 }
 
-// checkCoordinator returns why the group has no coordinator, or nil if it has one or that is unknown.
+// checkCoordinator returns why the group has no reachable coordinator, or nil if it has one or that is unknown.
 func (s *Session) checkCoordinator(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, s.settings.Session)
 	defer cancel()
@@ -72,7 +72,11 @@ func (s *Session) checkCoordinator(ctx context.Context) error {
 	if err != nil {
 		return nil
 	}
-	switch err := kerr.ErrorForCode(kgox.CoordinatorIn(resp).ErrorCode); {
+	found := kgox.CoordinatorIn(resp)
+	dialErr, unreachable := s.unreachable.Load(found.NodeID)
+	switch err := kerr.ErrorForCode(found.ErrorCode); {
+	case err == nil && unreachable:
+		return fmt.Errorf("cannot connect to the group's coordinator, broker %d at %s:%d; check that it is up, and that its advertised.listeners are reachable from here: %w", found.NodeID, found.Host, found.Port, kgox.ExplainRefusal(dialErr.(error)))
 	case errors.Is(err, kerr.CoordinatorNotAvailable):
 		return fmt.Errorf("group %q has no coordinator yet, because __consumer_offsets is being created or is unavailable; if this persists, check offsets.topic.replication.factor and which brokers are up: %w", s.cfg.Group, err)
 	case errors.Is(err, kerr.GroupAuthorizationFailed):
