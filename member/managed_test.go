@@ -135,11 +135,13 @@ func TestManagedHealthNamesAConnectionLimit(t *testing.T) {
 					}
 				})
 				r := startRun(t, cluster, nil, ignore, append([]kgo.Opt{kgo.Dialer(link.Dial)}, defaultTimeouts...)...)
-				time.Sleep(time.Minute)
-				for second := range 180 {
-					time.Sleep(time.Second)
-					if h := r.Health(); !strings.Contains(h.String(), "connection limit") {
-						t.Fatalf("in second %d, the member is %v, want it to name the connection limit", second, h)
+				time.Sleep(15 * time.Second)
+				names := func() bool { return strings.Contains(r.Health().String(), "connection limit") }
+				for second := range 225 {
+					named := names()
+					time.Sleep(time.Second) // one sample may fall between a connection that succeeds and the next refusal
+					if !named && !names() {
+						t.Fatalf("in second %d, the member is %v, want it to name the connection limit", second, r.Health())
 					}
 				}
 			})

@@ -174,7 +174,7 @@ func (t *Term) Lead(lead LeadFunc, panicked safecall.PanicFunc) {
 		}
 		return cmp.Or(err, errReturnedEarly)
 	}, func(err error, delay time.Duration) {
-		board.Set(faults.Lead, fmt.Errorf("the Lead function failed: %w", err))
+		board.Set(faults.Lead, fmt.Errorf("HooksConfig.Lead failed: %w", err))
 		t.Emit(events.Event{Kind: events.LeadFailed, Err: err, Reason: fmt.Sprintf("restarting Lead in %s", delay)})
 	})
 	if done != nil && ctx.Err() == nil {

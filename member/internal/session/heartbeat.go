@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/lease"
 )
@@ -68,8 +69,11 @@ func (s *Session) acknowledged(req *kmsg.HeartbeatRequest, sent time.Time, stabl
 // noteConfirmation records and logs why a heartbeat leaves the handlers suspended.
 func (s *Session) noteConfirmation(ctx context.Context, suspended error, sent time.Time, result error) {
 	var err error
+	unreachable := s.cfg.Channel.CoordinatorErr()
 	switch l, _ := s.keeper.Current(); {
 	case suspended == nil || l == nil || errors.Is(ctx.Err(), context.Canceled) || errors.Is(result, lease.ErrLost):
+	case !lease.Accepted(result) && kgox.IsRefusal(unreachable):
+		err = fmt.Errorf("cannot confirm the lease with the coordinator: %w", unreachable)
 	case !lease.Accepted(result):
 		if !errors.Is(result, kerr.IllegalGeneration) { // a JoinGroup response is in flight
 			err = fmt.Errorf("cannot confirm the lease with the coordinator; if it is slow, raise kgo.SessionTimeout: %w", result)
