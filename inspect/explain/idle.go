@@ -18,49 +18,72 @@ const caughtUpWithin = 15 * time.Second
 // even without new records, or its partitions built up a backlog at their usual
 // rate. Commits of previous owners are ignored.
 func (h *history) whyNotIdle(m watch.Member, r *rebalance, last time.Time, silent time.Duration) string {
-	most := 0 // highest count of unchanged commits in one partition
-	since := h.assignedSince(m, r)
-	var waited, expected float64
+	assigned := h.assignedSince(m, r)
+	var caughtUp, expected float64 // in offsets
 	for _, topic := range m.Assigned {
 		for _, p := range topic.Partitions {
-			previous := -1
-			before := 0
-			after := 0
-			repeated := 0
-			all := h.commits[topicpart.Of(topic.Topic, p)]
-			for i := firstFrom(all, since.Add(1)); i < len(all) && all[i].At.Before(r.at); i++ {
-				if previous < 0 {
-					previous = i
-				} else if all[i].Commit.Offset == all[i-1].Commit.Offset && !h.isRebalanceCommit(all[i].At) {
-					repeated++
-				}
-				before = i
+			own, successors := splitCommits(h.commits[topicpart.Of(topic.Topic, p)], assigned, r.at)
+			if h.countUnchanged(own) >= 2 {
+				return "it usually commits even without new records"
 			}
-			most = max(most, repeated)
-			if previous < 0 {
+			rate, isKnown := commitRate(own)
+			if !isKnown || len(successors) == 0 {
 				continue
 			}
-			for i := before + 1; i < len(all) && all[i].At.Sub(r.at) <= caughtUpWithin; i++ {
-				after = i
-			}
-			took := all[before].At.Sub(all[previous].At).Seconds()
-			if after == 0 || took < 1 {
-				continue
-			}
-			rate := float64(all[before].Commit.Offset-all[previous].Commit.Offset) / took
-			waited += float64(all[after].Commit.Offset - all[before].Commit.Offset)
+			stopped := own[len(own)-1]
+			resumed := successors[len(successors)-1]
+			caughtUp += float64(resumed.Commit.Offset - stopped.Commit.Offset)
 			// Require about half of the silent period's records: an idle partition
 			// would have only those that arrived afterwards.
-			expected += rate * (all[after].At.Sub(last) - silent/2).Seconds()
+			expected += rate * (resumed.At.Sub(last) - silent/2).Seconds()
 		}
 	}
-	switch {
-	case most >= 2:
-		return "it usually commits even without new records"
-	case expected > 0 && waited >= expected:
-		return fmt.Sprintf("%d offsets of its partitions were committed right after that", int64(waited))
+	if expected > 0 && caughtUp >= expected {
+		return fmt.Sprintf("%d offsets of its partitions were committed right after that", int64(caughtUp))
 	}
 	return ""
+}
+
+// splitCommits returns the commits of a partition between its assignment to a
+// member and that member's departure, and those within caughtUpWithin after it.
+func splitCommits(all []Observation, assigned, departed time.Time) (own, successors []Observation) {
+	before, after := splitAt(all, departed)
+	_, own = splitAt(before, assigned.Add(time.Nanosecond))
+	successors, _ = splitAt(after, departed.Add(caughtUpWithin+time.Nanosecond))
+	return own, successors
+}
+
+// splitAt returns the observations before a time, and the rest.
+func splitAt(inOrder []Observation, at time.Time) (before, rest []Observation) {
+	i := firstFrom(inOrder, at)
+	return inOrder[:i], inOrder[i:]
+}
+
+// countUnchanged counts the commits that repeat the previous offset, outside
+// rebalances.
+func (h *history) countUnchanged(commits []Observation) int {
+	n := 0
+	for i := 1; i < len(commits); i++ {
+		isUnchanged := commits[i].Commit.Offset == commits[i-1].Commit.Offset
+		if isUnchanged && !h.isRebalanceCommit(commits[i].At) {
+			n++
+		}
+	}
+	return n
+}
+
+// commitRate returns the offsets committed per second. It is unknown if the
+// commits span less than a second.
+func commitRate(commits []Observation) (rate float64, isKnown bool) {
+	if len(commits) == 0 {
+		return 0, false
+	}
+	first, last := commits[0], commits[len(commits)-1]
+	span := last.At.Sub(first.At)
+	if span < time.Second {
+		return 0, false
+	}
+	return float64(last.Commit.Offset-first.Commit.Offset) / span.Seconds(), true
 }
 
 // assignedSince returns when a member got the assignment that it had before r,

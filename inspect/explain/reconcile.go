@@ -129,7 +129,7 @@ func detectSlowReconciliation(h *history, departures []*departure) []*finding {
 		return nil
 	}
 	// This also explains members that were removed at their rebalance timeout.
-	alsoDropped(h, departures, involved, verdict)
+	alsoDropped(departures, involved, verdict)
 	if last := h.polls[len(h.polls)-1]; last.Look.Settled() {
 		verdict.Do = unlessOften(waits >= minRepeats, "such slow batches are rare", verdict.Do)
 	}

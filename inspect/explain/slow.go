@@ -46,7 +46,7 @@ func detectSlowRejoins(h *history, departures []*departure) []*finding {
 			findLateMember(h, r, involved, verdict)
 		}
 	}
-	alsoDropped(h, departures, involved, verdict)
+	alsoDropped(departures, involved, verdict)
 	if w := h.waiting(); w != nil {
 		last := h.polls[len(h.polls)-1]
 		before := last.Look
@@ -86,7 +86,7 @@ func detectSlowRejoins(h *history, departures []*departure) []*finding {
 
 // alsoDropped attributes the unclassified departures of a client that was
 // dropped once to the same cause.
-func alsoDropped(h *history, departures []*departure, dropped map[string]watch.MemberRef, verdict *finding) {
+func alsoDropped(departures []*departure, dropped map[string]watch.MemberRef, verdict *finding) {
 	names := map[identity]bool{}
 	for _, ref := range dropped {
 		names[identityOf(ref)] = true

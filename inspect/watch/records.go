@@ -6,6 +6,28 @@ import (
 	"time"
 )
 
+// Polls and log records show the same changes of a classic group, in no fixed order. To report each
+// change once, a group takes its events from one source at a time:
+//
+//	source  input                                        next source
+//	(held)  a generation's record, or a confirming read  log
+//	(held)  a gap, or logDelay passes                    polls
+//	polls   a confirming read                            log
+//	log     a gap, a new type, or a late record          polls
+//
+// A confirming read begins after a poll's response, reaches the end of the partition, and has no
+// record of the group. Every later record is therefore newer than that poll.
+//
+// Either source can show a deletion first:
+//
+//	state            input                               result
+//	exists           a poll finds no group               report it; awaitsTombstone
+//	exists           a tombstone                         tombstoned
+//	awaitsTombstone  a record of a generation above 0    ignore it, because it is older
+//	awaitsTombstone  any other record, or the log's end  the deletion is complete
+//	tombstoned       a poll finds no group               report it; the deletion is complete
+//	tombstoned       a record                            report the deletion and a new group
+
 // Records processes records from __consumer_offsets, and returns the resulting events.
 //
 // The Differ reports a group's rebalances from polls until it can tell new records from old ones.
@@ -16,81 +38,100 @@ func (d *Differ) Records(poll RecordsLook) []Event {
 	if poll.Answered.IsZero() {
 		poll.Answered = poll.At
 	}
-	logged := map[int32]bool{}
-	maps.Copy(logged, d.groups.logged)
-	for _, p := range slices.Concat(poll.Begun, poll.Partitions) {
-		logged[p] = true
-	}
-	for _, p := range poll.Gaps {
-		delete(logged, p)
-	}
-	d.groups.logged = logged
-	for _, state := range d.groups.known {
-		if slices.ContainsFunc(poll.Gaps, state.hasLog) {
-			state.skipRecords()
-		}
-	}
-	touched := map[string]*GroupRecord{} // the last record of each group
+	d.trackPartitions(poll)
+	latest := map[string]*GroupRecord{} // by group
 	for i := range poll.Records {
-		touched[poll.Records[i].Group] = &poll.Records[i]
+		latest[poll.Records[i].Group] = &poll.Records[i]
 	}
-	events, caughtUp := d.release(poll, touched)
+	events, caughtUp := d.release(poll, latest)
 	for _, record := range poll.Records {
-		if state, known := d.groups.known[record.Group]; known && !caughtUp[record.Group] && (state.followsLog || state.absent) {
+		state, known := d.groups.known[record.Group]
+		usesRecords := known && (state.followsLog || state.absent)
+		if usesRecords && !caughtUp[record.Group] {
 			events = append(events, recordEvents(state, record, poll.Answered)...)
 		}
 	}
 	for name, state := range d.groups.known {
-		if !state.awaitsTombstone.After(poll.At) && slices.ContainsFunc(poll.Partitions, state.hasLog) {
-			state.awaitsTombstone = time.Time{} // no tombstone will come: the group had no records
-		}
-		if touched[name] != nil {
+		if latest[name] != nil {
 			state.respondedAt = time.Time{} // the poll may predate the record
 		}
-		if state.seen.Type != typeClassic || state.respondedAt.IsZero() || state.respondedAt.After(poll.At) || !slices.ContainsFunc(poll.Partitions, state.isIn) {
-			continue
-		}
-		state.respondedAt = time.Time{}
-		state.followsLog = true
-		if state.pending != nil {
-			state.emptyReads++
+		if slices.ContainsFunc(poll.Partitions, state.hasLog) {
+			state.reachedLogEnd(poll)
 		}
 	}
 	return events
+}
+
+// trackPartitions updates which partitions are tailed. Groups in a partition with a gap return to polls.
+func (d *Differ) trackPartitions(read RecordsLook) {
+	logged := map[int32]bool{}
+	maps.Copy(logged, d.groups.logged)
+	for _, p := range slices.Concat(read.Begun, read.Partitions) {
+		logged[p] = true
+	}
+	for _, p := range read.Gaps {
+		delete(logged, p)
+	}
+	d.groups.logged = logged
+	for _, state := range d.groups.known {
+		if slices.ContainsFunc(read.Gaps, state.hasLog) {
+			state.skipRecords()
+		}
+	}
+}
+
+// follows reports whether the read began after a poll's response. Zero means that there is no such poll.
+func (r RecordsLook) follows(respondedAt time.Time) bool {
+	return !respondedAt.IsZero() && !respondedAt.After(r.At)
+}
+
+// reachedLogEnd handles a read of the group's partition to its end.
+func (s *groupState) reachedLogEnd(read RecordsLook) {
+	if read.follows(s.awaitsTombstone) {
+		s.awaitsTombstone = time.Time{} // no tombstone will come: the group had no records
+	}
+	isConfirming := !s.absent && s.seen.Type == typeClassic && read.follows(s.respondedAt)
+	if !isConfirming {
+		return
+	}
+	s.respondedAt = time.Time{}
+	s.followsLog = true
+	if s.pending != nil {
+		s.emptyReads++
+	}
 }
 
 // release reports the held groups whose partition was read to its end or has a
 // gap. If a group has new records, the last one becomes its state and it is
 // added to caughtUp, so that even a constantly rebalancing group is reported
 // promptly. Other groups wait for another poll.
-func (d *Differ) release(poll RecordsLook, touched map[string]*GroupRecord) (events []Event, caughtUp map[string]bool) {
+func (d *Differ) release(read RecordsLook, latest map[string]*GroupRecord) (events []Event, caughtUp map[string]bool) {
 	var fresh newGroups
 	var at time.Time
 	caughtUp = map[string]bool{}
 	for _, name := range slices.Sorted(maps.Keys(d.groups.held)) {
 		held := d.groups.held[name]
 		partition := *held.group.OffsetsPartition
-		lost := slices.Contains(poll.Gaps, partition)
-		read := slices.Contains(poll.Partitions, partition) && !held.respondedAt.IsZero() && !held.respondedAt.After(poll.At)
-		last := touched[name]
-		hasNoRecord := last == nil && read
+		record := latest[name]
+		hasGap := slices.Contains(read.Gaps, partition)
+		isConfirming := record == nil && slices.Contains(read.Partitions, partition) && read.follows(held.respondedAt)
 		switch {
-		case lost || hasNoRecord:
-		case last == nil:
+		case hasGap, isConfirming: // report it as polled
+		case record == nil:
 			continue
-		case last.Tombstone || last.Generation == 0:
+		case record.Tombstone, record.Generation == 0:
 			held.respondedAt = time.Time{} // the poll may predate the record, so wait for another
 			continue
 		default:
-			previous := held.group
-			held.group = groupOf(*last, previous.OffsetsPartition)
-			held.at = poll.Answered
-			held.group.ProtocolType = previous.ProtocolType
+			polled := held.group
+			held.group = groupOf(*record, polled.OffsetsPartition)
+			held.group.ProtocolType = polled.ProtocolType
+			held.at = read.Answered
 			caughtUp[name] = true
 		}
 		delete(d.groups.held, name)
 		state := newGroupState(held.group, held.at)
-		state.followsLog = !lost
+		state.followsLog = !hasGap
 		d.groups.known[name] = state
 		fresh.add(held.group, held.appeared, held.at)
 		if held.at.After(at) {
@@ -132,26 +173,20 @@ func (s *groupState) skipRecords() {
 // first join.
 func recordEvents(state *groupState, record GroupRecord, at time.Time) []Event {
 	if record.Tombstone {
-		// The group may have been converted rather than deleted, so keep its
-		// members.
-		state.reported.Generation, state.reported.Leader = nil, nil
-		state.tombstoned = state.awaitsTombstone.IsZero() && !state.absent
-		if !state.tombstoned {
-			state.reported = Group{OffsetsPartition: state.reported.OffsetsPartition}
-		}
-		state.awaitsTombstone = time.Time{}
+		state.applyTombstone()
 		return nil
 	}
-	if !state.awaitsTombstone.IsZero() {
-		if record.Generation > 0 {
-			return nil // an old record of a group already reported as deleted
-		}
-		state.awaitsTombstone = time.Time{}
+	precedesDeletion := state.isAwaitingTombstone() && record.Generation > 0
+	if precedesDeletion {
+		return nil
 	}
+	state.awaitsTombstone = time.Time{}
 	before := state.reported
-	if before.Generation != nil && record.Generation < *before.Generation {
+	precedesReported := before.Generation != nil && record.Generation < *before.Generation
+	if precedesReported {
 		return nil
 	}
+
 	now := groupOf(record, state.seen.OffsetsPartition)
 	var events []Event
 	after := state.at
@@ -164,42 +199,74 @@ func recordEvents(state *groupState, record GroupRecord, at time.Time) []Event {
 		state.seen.State = now.State
 		state.unsettledAt = time.Time{}
 		before = Group{OffsetsPartition: before.OffsetsPartition}
+		state.tombstoned = false
 	}
-	state.tombstoned = false
+
 	change := changeOf(before, now, SourceLog)
-	same := change.keepsAssignment() && sameElected(before.Elected, now.Elected)
-	if same && equal(change.From, change.To) && equal(change.FromLeader, change.ToLeader) {
+	keepsMembers := change.keepsAssignment() && sameElected(before.Elected, now.Elected)
+	isRewritten := keepsMembers && equal(change.From, change.To) && equal(change.FromLeader, change.ToLeader)
+	if isRewritten {
 		return events
 	}
-	// Polls may already have reported this state.
-	isSettled := state.pending == nil && state.unsettledAt.IsZero()
-	empty := len(now.Members) == 0 && (record.Generation == 0 || isSettled)
-	if same && before.Generation == nil && (state.recordExpected || empty) {
-		state.reported, state.recordExpected = now, false
+	repeatsPoll := keepsMembers && before.Generation == nil && state.expects(record)
+	if repeatsPoll {
+		state.reported = now
+		state.recordExpected = false
 		return events
 	}
+
 	if state.absent {
 		events = append(events, appeared(now, after, at))
 		*state = groupState{seen: now, at: at, settledAt: state.at, followsLog: true}
 	}
-	wasRebalancing := change.From == nil && !state.unsettledAt.IsZero()
+	wasRebalancing := change.From == nil && state.isUnsettled()
 	if !replacedOnly(change) || wasRebalancing {
 		change.NotStable = notStableByRecord(state, record, at)
 	}
 	state.attributeToLoad(change, before, now)
-	state.reported = now
-	state.seen.Generation = now.Generation
-	state.seen.Leader = now.Leader
-	state.seen.State = now.State
-	state.settledAt = at
-	if state.pending == nil {
-		// With a pending event, unsettledAt already belongs to the next rebalance.
-		state.unsettledAt = time.Time{}
-	}
-	state.pending = nil
-	state.emptyReads = 0
-	state.recordExpected = false
+	state.completeGeneration(now, at)
 	return append(events, Event{Kind: KindGeneration, At: at, After: after, Generation: change})
+}
+
+func (s *groupState) isAwaitingTombstone() bool { return !s.awaitsTombstone.IsZero() }
+
+func (s *groupState) isUnsettled() bool { return !s.unsettledAt.IsZero() }
+
+// applyTombstone completes a deletion that a poll has reported, or else marks the group as tombstoned.
+func (s *groupState) applyTombstone() {
+	isReported := s.absent || s.isAwaitingTombstone()
+	s.tombstoned = !isReported
+	s.awaitsTombstone = time.Time{}
+	if isReported {
+		s.reported = Group{OffsetsPartition: s.reported.OffsetsPartition}
+		return
+	}
+	// The group may have been converted rather than deleted, so keep its members.
+	s.reported.Generation, s.reported.Leader = nil, nil
+}
+
+// expects reports whether a record without changes can belong to the state that polls have reported,
+// rather than to a new rebalance.
+func (s *groupState) expects(record GroupRecord) bool {
+	isSettled := s.pending == nil && !s.isUnsettled()
+	staysEmpty := len(record.Members) == 0 && (record.Generation == 0 || isSettled)
+	return s.recordExpected || staysEmpty
+}
+
+// completeGeneration makes a generation from the log the group's reported state.
+func (s *groupState) completeGeneration(now Group, at time.Time) {
+	s.reported = now
+	s.seen.Generation = now.Generation
+	s.seen.Leader = now.Leader
+	s.seen.State = now.State
+	s.settledAt = at
+	if s.pending == nil {
+		// With a pending event, unsettledAt already belongs to the next rebalance.
+		s.unsettledAt = time.Time{}
+	}
+	s.pending = nil
+	s.emptyReads = 0
+	s.recordExpected = false
 }
 
 // replacedOnly reports whether a record only gives static members new IDs. The
@@ -232,7 +299,7 @@ func notStableByRecord(state *groupState, record GroupRecord, at time.Time) Span
 	if !record.Entered.IsZero() && record.Written.After(record.Entered) {
 		span.AtLeast = Millis(record.Written.Sub(record.Entered))
 	}
-	if !state.unsettledAt.IsZero() {
+	if state.isUnsettled() {
 		span.AtLeast = max(span.AtLeast, Millis(state.at.Sub(state.unsettledAt)))
 	}
 	from := state.settledAt
