@@ -3,10 +3,16 @@ package inspect
 import "github.com/groupkit/groupkit/inspect/problem"
 
 // Problem is an error or warning in an [Answer]. It implements error, so
-// errors.AsType[inspect.Problem] matches it.
+// errors.AsType[inspect.Problem] matches it. Its fields, which [problem.Problem] documents, are:
+//
+//	Code    Code   // the machine-readable kind, such as CodeTimeout
+//	Target  string // a group, a topic, a partition ("topic-3"), a broker ("broker 3") or "cluster"
+//	Message string // what is wrong and, if possible, how to fix it
+//	Cause   error  // the underlying error, or nil; not in JSON
 type Problem = problem.Problem
 
-// Code is the machine-readable kind of a [Problem].
+// Code is the machine-readable kind of a [Problem], as a string such as "TIMEOUT". A Kafka error
+// without a constant here uses Kafka's error name.
 type Code = problem.Code
 
 // Problem codes, documented in package problem.

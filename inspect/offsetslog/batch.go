@@ -17,6 +17,8 @@ const (
 // Batches splits the raw bytes of a fetch response into record batches, so that the caller can
 // decompress them one at a time. If the data ends in the middle of a batch, the incomplete batch is
 // yielded last.
+//
+// Low-level: most programs use [Read] or inspect.Inspector.OffsetsLog.
 func Batches(raw []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for len(raw) > 0 {
@@ -37,6 +39,8 @@ func Batches(raw []byte) iter.Seq[[]byte] {
 
 // RecordsIn returns the record count in a batch's header, or 0 for an older message format or a
 // truncated header.
+//
+// Low-level: most programs use [Read] or inspect.Inspector.OffsetsLog.
 func RecordsIn(batch []byte) int32 {
 	if len(batch) < batchRecords+4 || batch[batchMagic] < 2 {
 		return 0

@@ -54,6 +54,8 @@ type ClassicMember struct {
 // [ClassicMember.Candidacy] is set; use [VerdictReader] to find the winner. For any other protocol
 // type than "consumer", ReadMember decodes only data that exactly matches the consumer format, and
 // returns no error.
+//
+// Low-level: most programs use inspect.Inspector.DescribeGroups.
 func ReadMember(protocolType, assignor string, subscription, assignment []byte) (ClassicMember, error) {
 	if protocolType == ProtocolConnect {
 		return ClassicMember{}, nil

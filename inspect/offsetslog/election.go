@@ -43,6 +43,8 @@ func readCandidacy(raw []byte) (*Candidacy, error) {
 // VerdictReader finds the winner of a leader election run with member.Elect. Each member's
 // assignment holds a copy of the election result. Pass every assignment to [VerdictReader.Read],
 // and then call [VerdictReader.Elected].
+//
+// Low-level: most programs use inspect.Inspector.DescribeGroups.
 type VerdictReader struct {
 	raw     []byte // the first assignment that was decoded
 	verdict memberbytes.Verdict

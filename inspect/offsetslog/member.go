@@ -11,6 +11,8 @@ import (
 const newestGroupMetadata = 4
 
 // DecodeGeneration decodes a classic group's record (GroupMetadataValue), including its members.
+//
+// Low-level: most programs use [Read] or inspect.Inspector.OffsetsLog.
 func DecodeGeneration(value []byte) (*Generation, error) {
 	head, reader, err := readHead(value)
 	if err != nil {
@@ -115,6 +117,8 @@ func decodeMember(number int16, value []byte) (*Member, error) {
 // DecodeAssignment decodes the value of a record with a member's target or current assignment.
 // number is the record type ([Key.Number]), and the IDs of the assigned topics are added to ids, as
 // in [Read].
+//
+// Low-level: most programs use [Read] or inspect.Inspector.OffsetsLog.
 func DecodeAssignment(number int16, value []byte, ids map[[16]byte]bool) (*Assignment, error) {
 	reader, err := valueReader(value, 0, 0)
 	if err != nil {
@@ -165,6 +169,8 @@ func memberState(state int8) string {
 }
 
 // Head is the part of a classic group's record that precedes its members.
+//
+// Low-level: most programs use [Read] or inspect.Inspector.OffsetsLog.
 type Head struct {
 	Generation int32
 	Leader     *string
@@ -179,6 +185,8 @@ type Head struct {
 
 // DecodeHead decodes the start of a classic group's record (GroupMetadataValue), without the list
 // of members. Use [DecodeGeneration] if you need the members.
+//
+// Low-level: most programs use [Read] or inspect.Inspector.OffsetsLog.
 func DecodeHead(value []byte) (Head, error) {
 	if len(value) == 0 {
 		return Head{Tombstone: true, Since: -1}, nil
@@ -208,6 +216,8 @@ func readHead(value []byte) (Head, recordReader, error) {
 
 // DecodeEpoch decodes the value of the metadata record of a consumer, share or streams group, such
 // as a ConsumerGroupMetadataValue. It returns the group epoch in Head.Generation.
+//
+// Low-level: most programs use [Read] or inspect.Inspector.OffsetsLog.
 func DecodeEpoch(value []byte) (Head, error) {
 	if len(value) == 0 {
 		return Head{Tombstone: true, Since: -1}, nil

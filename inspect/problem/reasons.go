@@ -7,6 +7,8 @@ import (
 
 // Reasons collects the errors of many resources, such as topics or groups, and merges equal errors.
 // One missing ACL then causes one [Problem], instead of one per resource.
+//
+// Low-level: needed only to build problems, not to handle them.
 type Reasons struct {
 	order []string
 	names map[string][]string
@@ -45,6 +47,8 @@ func (r *Reasons) Problems(problem func(err error, which, target string) Problem
 
 // FewOf formats a list of names for a message. It shows the first three names, followed by the
 // number of remaining names.
+//
+// Low-level: needed only to build problems, not to handle them.
 func FewOf(names []string) string {
 	const limit = 3
 	var quoted []string

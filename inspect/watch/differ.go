@@ -9,6 +9,8 @@ import (
 
 // Differ turns poll results into events. Create one with [NewDiffer]; the zero value is not usable.
 // It is not safe for concurrent use, and results must be passed in time order.
+//
+// Low-level: most programs use inspect.Inspector.Watch, which polls and feeds a Differ.
 type Differ struct {
 	config Config
 	named  map[string]bool // config.Topics

@@ -6,6 +6,8 @@ import (
 )
 
 // PartitionsLook is a consistent snapshot of brokers and partitions from one response.
+//
+// Low-level: needed only to feed a [Differ].
 type PartitionsLook struct {
 	At time.Time
 	// Brokers are the live brokers.
@@ -44,6 +46,8 @@ type Partition struct {
 func (p Partition) Degraded() bool { return len(p.ISR) < len(p.Replicas) }
 
 // ControllerLook is the result of one poll of the controller.
+//
+// Low-level: needed only to feed a [Differ].
 type ControllerLook struct {
 	At time.Time
 	Controller
@@ -58,6 +62,8 @@ type Controller struct {
 }
 
 // GroupsLook is the result of one poll of a coordinator's groups.
+//
+// Low-level: needed only to feed a [Differ].
 type GroupsLook struct {
 	At time.Time
 	// Answered is when the response arrived. If it is zero, the field At is used.
@@ -166,6 +172,8 @@ type TopicPartitions struct {
 
 // RecordsLook is the result of one read of __consumer_offsets: records of classic groups, in log
 // order.
+//
+// Low-level: needed only to feed a [Differ].
 type RecordsLook struct {
 	At time.Time
 	// Answered is when the response arrived. If it is zero, the field At is used.
@@ -202,6 +210,8 @@ type GroupRecord struct {
 }
 
 // OffsetsLook is the result of one poll of a group's offsets in its assigned partitions.
+//
+// Low-level: needed only to feed a [Differ].
 type OffsetsLook struct {
 	At      time.Time
 	Group   string
@@ -231,6 +241,8 @@ type Offset struct {
 }
 
 // FailedLook is a failed poll.
+//
+// Low-level: needed only to feed a [Differ].
 type FailedLook struct {
 	// Began is when the poll started, and At is when it failed. If Began is zero, the poll counts
 	// as having started when it failed.
