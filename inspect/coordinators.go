@@ -4,17 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/offsetslog"
 	"github.com/groupkit/groupkit/inspect/problem"
-	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // Coordinator is the coordinator of a group, a transactional ID or a share partition. The
@@ -31,7 +28,7 @@ type Coordinator struct {
 	// Hash is the hash of the Name field, from which Kafka derives the partition; see [Hash].
 	Hash int32 `json:"hash"`
 	// Partition is the partition of Topic to which Name hashes; see [OffsetsPartition]. It is nil
-	// if the partition count that the brokers use (Modulus) is unknown.
+	// if the partition count that the brokers use (Modulus) is unknown, and on Redpanda.
 	Partition *int32 `json:"partition"`
 	// PartitionCount is the current partition count of Topic.
 	PartitionCount *int32 `json:"partitionCount"`
@@ -76,12 +73,13 @@ type Coordinator struct {
 //
 // Some services have groups, but hide the topic or have none. The coordinator is then the broker that
 // lists or describes the group. The partition and its health are unknown, and the answer warns with
-// [CodeOffsetsTopicConcealed].
+// [CodeOffsetsTopicConcealed]. Redpanda hashes group IDs differently, so it also gets a coordinator,
+// no partition, and that warning.
 //
 // The coordinator should be the leader of the group's partition of __consumer_offsets. If
 // FindCoordinator names another broker, Coordinators checks again after a short pause, because a
 // leader change may still be propagating. If the mismatch remains, the answer warns with
-// [CodeCoordinatorMismatch]. A mismatch can be normal on Kafka-compatible servers such as Redpanda.
+// [CodeCoordinatorMismatch]. A mismatch can be normal on other Kafka-compatible servers.
 // The answer also warns if brokers disagree with each other about any of the first 1,000 names.
 //
 // Brokers map a group to a partition using the partition count that __consumer_offsets had when
@@ -135,138 +133,80 @@ func (in *Inspector) coordinators(ctx context.Context, kind rpc.CoordinatorKind,
 	if invalid != nil {
 		return answer.fail(*invalid)
 	}
-	topic, clusterID, err := in.cluster.StateTopic(ctx, kind)
+	facts, err := in.gatherCoordinators(ctx, kind, names)
 	if err != nil {
 		return answer.fail(problem.UnreachableCluster(in.client, err))
 	}
-	answer.ClusterID = clusterID
-
-	requiredBrokers := in.cluster.RequiredBrokers(ctx, topic) // waiting for the topic can use up ctx
-	var named map[string]rpc.CoordinatorOrProblem
-	switch {
-	case !topic.MayBeAbsent(), in.createInternalTopics:
-		topic, named = in.cluster.AwaitCoordinators(ctx, topic, names)
-	case topic.Hidden && kind.Topic == rpc.OffsetsTopicName:
-		if in.coordinatesGroups(ctx, topic.Brokers, names) {
-			named = in.cluster.FindCoordinatorsOf(ctx, kind, names)
-		}
-	case topic.Absent && kind.Topic == rpc.OffsetsTopicName:
-		if again, metadata, err := in.cluster.OffsetsTopicAndBrokers(ctx); err == nil {
-			listing := in.cluster.ListAndDetectConcealed(ctx, again, metadata.Brokers)
-			topic = again
-			if topic.Concealed {
-				named = in.cluster.ConcealedCoordinators(ctx, metadata.Brokers, listing, names)
-			}
-		}
-		if !topic.MayBeAbsent() { // created meanwhile
-			named = in.cluster.FindCoordinatorsOf(ctx, kind, names)
-		}
-	}
-	resized := in.cluster.InferPlacement(ctx, topic, names...)
-	disputed := in.cluster.Disagreements(ctx, topic, names)
-	rows := coordinatorRows(names, topic, named, disputed)
-	if anyDisagrees(rows) && xtime.Sleep(ctx, rpc.PropagationDelay) {
-		if again, _, err := in.cluster.StateTopic(ctx, kind); err == nil && !again.MayBeAbsent() {
-			named = in.cluster.FindCoordinatorsOf(ctx, kind, names)
-			again.KeepModulus(topic)
-			topic = again
-			disputed = in.cluster.Disagreements(ctx, topic, names)
-			rows = coordinatorRows(names, topic, named, disputed)
-		}
-	}
-	in.addStateMinISR(ctx, topic, rows)
-	if topic.Modulus != nil {
-		answer.warn(resized...)
-	}
-	answer.Data = rows
-	if topic.Problem != nil {
-		p := *topic.Problem
-		switch {
-		case named == nil && !topic.Hidden && kind.Topic == rpc.ShareKind.Topic && !in.cluster.Supports(ctx, (&kmsg.ShareGroupDescribeRequest{}).Key()):
-			p.Code, p.Message = CodeUnsupported, "the brokers do not support share groups (KIP-932, since Kafka 4.0), so there is no share coordinator"
-			answer.missing(p)
-		case named == nil && (topic.Hidden || topic.Concealed):
-			p.Message += "; FindCoordinator was not sent, because it could create the topic; grant that ACL, or allow the topic to be created (CreateInternalTopics, --create-internal-topic)"
-			answer.missing(p)
-		case named == nil && requiredBrokers > len(topic.Brokers):
-			p.Message = topic.WhyNotCreated(requiredBrokers)
-			answer.missing(p)
-		case named == nil:
-			p.Message += "; to find the coordinator now, allow the topic to be created (CreateInternalTopics, --create-internal-topic)"
-			answer.missing(p)
-		case !topic.MayBeAbsent():
-			answer.missing(p)
-		case topic.Absent && !anyCoordinator(rows):
-			answer.warn(p)
-			explainUnavailable(named, topic.WhyNotCreated(requiredBrokers))
-		default:
-			// The brokers return coordinators without the topic, so only the placement is unknown.
-			p.Message = "cannot verify the partition, its leader, epoch and ISR, or whether the coordinator agrees with them: " + p.Message
-			answer.warn(p)
-		}
-	}
-	answer.missing(findProblems(kind, names, named)...)
-	var coordinators []int32
-	for _, row := range rows {
-		answer.missing(unavailable(kind, row)...)
-		answer.warn(mismatch(kind, row, disputed[row.Name])...)
-		if row.Coordinator != nil {
-			coordinators = append(coordinators, *row.Coordinator)
-		}
-	}
-	silent, _ := in.unresponsive(ctx, coordinators, "a coordinator")
-	answer.missing(silent...)
+	facts.report(&answer)
 	return answer, nil
 }
 
-func anyCoordinator(rows []Coordinator) bool {
-	return slices.ContainsFunc(rows, func(row Coordinator) bool { return row.Coordinator != nil })
+// report fills in the answer.
+func (f *coordinatorFacts) report(answer *Answer[[]Coordinator]) {
+	kind := f.topic.Kind
+	answer.ClusterID = f.clusterID
+	answer.Data = f.rows()
+	if f.topic.Modulus != nil {
+		answer.warn(f.resized...)
+	}
+	lookupProblems := findProblems(kind, f.names, f.named)
+	switch p := f.topic.Problem; {
+	case p == nil:
+	case f.named == nil:
+		answer.missing(f.whyNoLookup())
+	case f.topic.Absent && len(f.nodes()) == 0:
+		answer.warn(*p)
+		explainUnavailable(lookupProblems, f.topic.WhyNotCreated(f.requiredBrokers))
+	case f.topic.MayBeAbsent(), f.topic.OtherHash:
+		// The brokers return coordinators, so only the placement is unknown.
+		unverified := *p
+		unverified.Message = "cannot verify the partition, its leader, epoch and ISR, or whether the coordinator agrees with them: " + p.Message
+		answer.warn(unverified)
+	default:
+		answer.missing(*p)
+	}
+	answer.missing(lookupProblems...)
+	for _, row := range answer.Data {
+		answer.missing(unavailable(kind, row)...)
+		answer.warn(mismatch(kind, row, f.disputed[row.Name])...)
+	}
+	answer.missing(f.unresponsive...)
+}
+
+// whyNoLookup explains why no coordinator was looked up.
+func (f *coordinatorFacts) whyNoLookup() Problem {
+	const allowCreation = "allow the topic to be created (CreateInternalTopics, --create-internal-topic)"
+	p := *f.topic.Problem
+	switch {
+	case f.lacksShareGroups:
+		p.Code = CodeUnsupported
+		p.Message = "the brokers do not support share groups (KIP-932, since Kafka 4.0), so there is no share coordinator"
+	case f.topic.Hidden, f.topic.Concealed:
+		p.Message += "; FindCoordinator was not sent, because it could create the topic; grant that ACL, or " + allowCreation
+	case f.requiredBrokers > len(f.topic.Brokers):
+		p.Message = f.topic.WhyNotCreated(f.requiredBrokers)
+	default:
+		p.Message += "; to find the coordinator now, " + allowCreation
+	}
+	return p
+}
+
+// nodes returns the coordinators that were found, with duplicates.
+func (f *coordinatorFacts) nodes() []int32 {
+	var nodes []int32
+	for _, name := range f.names {
+		if node := f.named[name].Node; node != nil {
+			nodes = append(nodes, *node)
+		}
+	}
+	return nodes
 }
 
 // explainUnavailable adds the cause to each COORDINATOR_NOT_AVAILABLE, in place of the advice to try again.
-func explainUnavailable(named map[string]rpc.CoordinatorOrProblem, cause string) {
-	for name, result := range named {
-		if result.Problem != nil && errors.Is(result.Problem.Cause, kerr.CoordinatorNotAvailable) {
-			result.Problem.Message = fmt.Sprintf("cannot find the coordinator of %q: %s", name, cause)
-		}
-	}
-}
-
-// coordinatesGroups reports whether a broker lists any group, or responds as the coordinator of one
-// of the named groups, which need not exist. Either proves that __consumer_offsets exists.
-func (in *Inspector) coordinatesGroups(ctx context.Context, nodes []int32, groups []string) bool {
-	brokers := make([]kmsg.MetadataResponseBroker, len(nodes))
-	for i, node := range nodes {
-		brokers[i].NodeID = node
-	}
-	listing, cancel := rpc.Step(ctx, rpc.Third)
-	defer cancel()
-	if len(in.cluster.Groups(listing, brokers, groups).Groups) > 0 {
-		return true
-	}
-	describing, cancel := rpc.Step(ctx, rpc.Third)
-	defer cancel()
-	at, _ := in.cluster.CoordinatorsByDescribing(describing, brokers, groups)
-	return len(at) > 0
-}
-
-// addStateMinISR sets MinISR and UnderMinISR of the rows, if the topic's configuration can be read.
-func (in *Inspector) addStateMinISR(ctx context.Context, topic *rpc.StateTopic, rows []Coordinator) {
-	if topic.Modulus == nil || in.skipMinISR {
-		return
-	}
-	var partitions []Partition
-	index := map[int32]int{}
-	for number, p := range topic.Partitions {
-		index[number] = len(partitions)
-		partitions = append(partitions, Partition{Topic: topic.Kind.Topic, Leader: wire.Known(p.Leader), Replicas: p.Replicas, ISR: p.ISR})
-	}
-	ctx, cancel := rpc.Step(ctx, rpc.Half)
-	defer cancel()
-	in.addMinISR(ctx, partitions)
-	for i := range rows {
-		if at, ok := index[*rows[i].Partition]; ok {
-			rows[i].MinISR, rows[i].UnderMinISR = partitions[at].MinISR, partitions[at].UnderMinISR
+func explainUnavailable(problems []Problem, cause string) {
+	for i, p := range problems {
+		if errors.Is(p.Cause, kerr.CoordinatorNotAvailable) {
+			problems[i].Message = fmt.Sprintf("cannot find the coordinator of %q: %s", p.Target, cause)
 		}
 	}
 }
@@ -328,9 +268,10 @@ func findProblems(kind rpc.CoordinatorKind, names []string, named map[string]rpc
 	return problems
 }
 
-func coordinatorRows(names []string, topic *rpc.StateTopic, named map[string]rpc.CoordinatorOrProblem, disputed map[string]map[int32][]int32) []Coordinator {
-	rows := make([]Coordinator, 0, len(names))
-	for _, name := range names {
+func (f *coordinatorFacts) rows() []Coordinator {
+	topic := f.topic
+	rows := make([]Coordinator, 0, len(f.names))
+	for _, name := range f.names {
 		row := Coordinator{
 			Kind:           topic.Kind.Name,
 			Name:           name,
@@ -339,17 +280,19 @@ func coordinatorRows(names []string, topic *rpc.StateTopic, named map[string]rpc
 			Partition:      topic.PartitionOf(name),
 			PartitionCount: topic.Count,
 			Modulus:        topic.Modulus,
-			Coordinator:    named[name].Node,
+			Coordinator:    f.named[name].Node,
 		}
 		if row.Partition != nil {
 			if p, ok := topic.Partitions[*row.Partition]; ok {
 				row.Leader = wire.Known(p.Leader)
 				row.LeaderEpoch = wire.Known(p.LeaderEpoch)
 				row.ISR = wire.EmptyIfNil(p.ISR)
+				row.MinISR = f.replication[p.Partition].MinISR
+				row.UnderMinISR = f.replication[p.Partition].UnderMinISR
 			}
 		}
 		if row.Leader != nil && row.Coordinator != nil {
-			agrees := *row.Leader == *row.Coordinator && disputed[name] == nil
+			agrees := *row.Leader == *row.Coordinator && f.disputed[name] == nil
 			row.Agrees = &agrees
 		}
 		rows = append(rows, row)

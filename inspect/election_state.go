@@ -182,7 +182,11 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 	}
 	found, lost := placeGroups(names, offsets, c.Partitions)
 	c.Groups = found
-	if lost != nil {
+	switch {
+	case lost == nil:
+	case offsets.OtherHash: // no permission or retry would help
+		answer.warn(*lost)
+	default:
 		answer.missing(*lost)
 	}
 	return answer, nil

@@ -94,7 +94,7 @@ func hideOffsetsTopic(fake *kafkatest.Cluster) {
 	fake.ControlKey(int16(kmsg.Metadata), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
 		requested := req.(*kmsg.MetadataRequest)
-		if len(requested.Topics) != 1 || *requested.Topics[0].Topic != offsetsTopic {
+		if len(requested.Topics) != 1 || requested.Topics[0].Topic == nil || *requested.Topics[0].Topic != offsetsTopic {
 			return nil, nil, false
 		}
 		resp := req.ResponseKind().(*kmsg.MetadataResponse)

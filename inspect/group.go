@@ -62,7 +62,8 @@ type Group struct {
 	TransactOf    *string `json:"transactOf,omitempty"`
 	// Coordinator is the broker that described the group.
 	Coordinator *int32 `json:"coordinator"`
-	// OffsetsPartition is the partition of __consumer_offsets that stores the group.
+	// OffsetsPartition is the partition of __consumer_offsets that stores the group, or nil if
+	// unknown, as on Redpanda.
 	OffsetsPartition *int32 `json:"offsetsPartition"`
 	// Members are sorted by ID. Nil if unknown.
 	Members []Member `json:"members"`

@@ -95,7 +95,8 @@ type UnknownRecords struct {
 // If the log has no record of the group, Errors has [CodeGroupNotFound]. The code is
 // [CodeRecordNotFound] instead if the group may still exist, because a broker lists it or some
 // brokers do not respond. Errors also has an entry if __consumer_offsets does not exist, cannot be
-// read, or is hidden by the brokers ([CodeOffsetsTopicConcealed]).
+// read, or is hidden by the brokers ([CodeOffsetsTopicConcealed]). On Redpanda, where the group's
+// partition is unknown, it reads nothing and reports that code too.
 //
 // OffsetsLog requires DESCRIBE and READ on __consumer_offsets. Records of consumer and share groups
 // refer to topics by ID, and resolving those requires DESCRIBE on the topics. Without it, the ID
@@ -145,14 +146,14 @@ func (in *Inspector) OffsetsLog(ctx context.Context, group string, within LogRan
 }
 
 // noRecordProblem explains a log without any record of the group. The group may still exist: it may
-// not have completed a rebalance, and Redpanda uses a different hash than Kafka.
+// not have completed a rebalance, and other servers may use a different hash than Kafka.
 func (in *Inspector) noRecordProblem(ctx context.Context, group string, partition int32, brokers []kmsg.MetadataResponseBroker) Problem {
 	p := Problem{Code: CodeRecordNotFound, Target: group}
 	place := fmt.Sprintf("%s-%d holds no record of the group %q", rpc.OffsetsTopicName, partition, group)
 	listing := in.cluster.Groups(ctx, brokers, []string{group})
 	switch _, listed := listing.Groups[group]; {
 	case listed:
-		p.Message = place + ", although the group exists: it has not completed a rebalance yet, or these servers store groups elsewhere, as Redpanda does"
+		p.Message = place + ", although the group exists: it has not completed a rebalance yet, or these servers store groups elsewhere"
 	case len(listing.Problems) > 0:
 		p.Message = fmt.Sprintf("%s, and it is unknown whether the group exists: %s", place, listing.Problems[0].Message)
 		p.Cause = listing.Problems[0].Cause

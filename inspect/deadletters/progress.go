@@ -88,7 +88,7 @@ func (p progress) isAhead(offset int64) bool {
 func (t *Topic) hasGroups(ctx context.Context) (bool, error) {
 	cluster := rpc.New(t.client)
 	offsets, metadata, err := cluster.OffsetsTopicAndBrokers(ctx)
-	if err != nil || !offsets.MayBeAbsent() {
+	if err != nil || offsets.MayFindCoordinator(rpc.LookupGrounds{}) {
 		return true, err
 	}
 	ctx, cancel := rpc.Step(ctx, rpc.Half)
@@ -97,7 +97,7 @@ func (t *Topic) hasGroups(ctx context.Context) (bool, error) {
 	if len(listing.Groups) == 0 && len(listing.Problems) > 0 {
 		return false, listing.Problems[0]
 	}
-	return len(listing.Groups) > 0, nil
+	return offsets.MayFindCoordinator(rpc.LookupGrounds{HasGroups: len(listing.Groups) > 0, NoAlternative: true}), nil
 }
 
 // readProgress returns a replay's committed progress by partition.

@@ -53,7 +53,8 @@ const (
 	OffsetsTopicAbsent Code = "OFFSETS_TOPIC_ABSENT"
 	// OffsetsTopicConcealed: __consumer_offsets is missing from the metadata, but the cluster has
 	// groups or does not allow listing them. The cluster is probably a managed or Kafka-compatible
-	// service that hides the topic, or stores groups elsewhere.
+	// service that hides the topic, or stores groups elsewhere. Redpanda also gets this code: it shows
+	// the topic, but not which partition holds a group.
 	OffsetsTopicConcealed Code = "OFFSETS_TOPIC_CONCEALED"
 	// StateTopicAbsent: __transaction_state or __share_group_state does not exist yet, so there is
 	// no transaction or share coordinator.
@@ -158,6 +159,8 @@ func (e BrokerError) Unwrap() error { return e.Err }
 // From converts the error of a failed request into a Problem. target becomes [Problem.Target]. The
 // argument doing is the failed action: "describe the group" gives the message "cannot describe the
 // group…". If access was denied, the message also names acl, such as "DESCRIBE on the group".
+//
+// Low-level: needed only to build problems, not to handle them.
 func From(err error, target, doing, acl string) Problem {
 	p := Problem{Target: target, Cause: err}
 	who := "the broker"
@@ -224,6 +227,8 @@ func isAuthorization(err *kerr.Error) bool {
 }
 
 // UnreachableCluster returns the Problem for a cluster in which no broker responded.
+//
+// Low-level: needed only to build problems, not to handle them.
 func UnreachableCluster(client *kgo.Client, err error) Problem {
 	seeds, _ := client.OptValue(kgo.SeedBrokers).([]string)
 	where := strings.Join(seeds, ", ")

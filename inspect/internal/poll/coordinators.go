@@ -108,7 +108,7 @@ const maxRejections = 2
 
 // reject records that this broker does not coordinate a group. Without __consumer_offsets every
 // broker responds that way, and it means that the group does not exist.
-func (c *coordinatorWatch) reject(name, groupType string, snapshot *watch.GroupsLook) {
+func (c *coordinatorWatch) reject(name string, snapshot *watch.GroupsLook) {
 	c.mu.Lock()
 	absent := c.offsetsAbsent()
 	if group := c.names[name]; group != nil && !absent {
@@ -117,15 +117,14 @@ func (c *coordinatorWatch) reject(name, groupType string, snapshot *watch.Groups
 	}
 	c.mu.Unlock()
 	if absent {
-		c.ruleOutType(name, groupType, snapshot)
+		c.ruleOutType(name, snapshot)
 	}
 }
 
 // findRejected looks up the groups that this broker keeps rejecting although it leads their
-// partition. It does nothing unless __consumer_offsets is visible, because FindCoordinator could
-// create the topic.
+// partition.
 func (c *coordinatorWatch) findRejected(ctx context.Context) {
-	if layout, _ := c.layoutNow(); len(layout.offsets) == 0 {
+	if layout, _ := c.layoutNow(); !layout.mayFindCoordinator {
 		return
 	}
 	c.mu.Lock()

@@ -253,9 +253,9 @@ func (c *coordinatorWatch) describe(ctx context.Context, groupType string, group
 			case d.Err == nil:
 				c.confirmType(d.Name, groupType, &snapshot, d.Group)
 			case rpc.RulesOutType(d.Err):
-				c.ruleOutType(d.Name, groupType, &snapshot)
+				c.ruleOutType(d.Name, &snapshot)
 			case rpc.CoordinatorMoved(d.Err):
-				c.reject(d.Name, groupType, &snapshot)
+				c.reject(d.Name, &snapshot)
 			default:
 				p := rpc.DescribeProblem(d.Err, d.Name)
 				c.hide(d.Name, p.Code == problem.NotAuthorized)
@@ -265,7 +265,7 @@ func (c *coordinatorWatch) describe(ctx context.Context, groupType string, group
 	}
 	for _, name := range groups {
 		if err != nil && !responded[name] {
-			c.ruleOutType(name, groupType, &snapshot) // the broker does not support this type
+			c.ruleOutType(name, &snapshot) // the broker does not support this type
 		}
 	}
 	c.send(ctx, func(d *watch.Differ) []watch.Event {
@@ -317,7 +317,7 @@ func (c *coordinatorWatch) confirmType(name, groupType string, snapshot *watch.G
 }
 
 // ruleOutType rules out a type for a group. Once all types are ruled out, the group is absent.
-func (c *coordinatorWatch) ruleOutType(name, groupType string, snapshot *watch.GroupsLook) {
+func (c *coordinatorWatch) ruleOutType(name string, snapshot *watch.GroupsLook) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	known := c.names[name]

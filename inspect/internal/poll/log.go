@@ -1,6 +1,7 @@
 package poll
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -107,10 +108,7 @@ func (l *logTail) hidden() error {
 		if l.coordinatorOf(name, group) != l.node || isOtherType {
 			continue
 		}
-		if l.layout.offsetsHidden {
-			return kerr.TopicAuthorizationFailed
-		}
-		return rpc.ErrConcealed
+		return cmp.Or(l.layout.offsetsErr, rpc.ErrConcealed)
 	}
 	return nil
 }
@@ -137,7 +135,7 @@ func (l *logTail) poll(ctx context.Context, wait bool) bool {
 // fail reports that the log cannot be read, so that the differ relies on describe results.
 func (l *logTail) fail(ctx context.Context, kind string, began time.Time, err error, partitions []int32) {
 	p := problem.From(err, "", fmt.Sprintf("read %s, so generations and leaders of classic groups are not known", rpc.OffsetsTopicName), "READ on the topic "+rpc.OffsetsTopicName)
-	if errors.Is(err, rpc.ErrConcealed) {
+	if errors.Is(err, rpc.ErrConcealed) || errors.Is(err, rpc.ErrOtherHash) {
 		p.Code = problem.OffsetsTopicConcealed
 	}
 	if p.Code == problem.NotAuthorized || p.Code == problem.OffsetsTopicConcealed {

@@ -4,8 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
 )
 
@@ -32,10 +30,9 @@ func newPlacement(w *watcher) *placement {
 
 // modulus returns the partition count with which the brokers were last known to hash group names. It
 // starts a check if one is due.
-func (p *placement) modulus(ctx context.Context, brokers []kmsg.MetadataResponseBroker, offsets kmsg.MetadataResponseTopic) int32 {
-	topic := rpc.OffsetsTopicFrom(&kmsg.MetadataResponse{Brokers: brokers, Topics: []kmsg.MetadataResponseTopic{offsets}})
-	modulus := int32(len(offsets.Partitions))
-	if !p.opts.Groups || topic.Count == nil {
+func (p *placement) modulus(ctx context.Context, topic *rpc.OffsetsTopic) int32 {
+	modulus := *topic.Count
+	if !p.opts.Groups {
 		return modulus
 	}
 	select {

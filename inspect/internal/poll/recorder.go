@@ -85,14 +85,16 @@ func (r *Recorder) isStopped() bool {
 	}
 }
 
-// find looks up the group's coordinator. If __consumer_offsets may be absent, it describes the
-// group on every broker instead, because FindCoordinator would create the topic.
+// find looks up the group's coordinator. If FindCoordinator may not be sent, it describes the group
+// on every broker instead.
 func (r *Recorder) find(ctx context.Context) error {
 	topic, metadata, err := r.Cluster.OffsetsTopicAndBrokers(ctx)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case topic.Absent, topic.Hidden && !r.CreateInternalTopics:
+	}
+	// Creating a topic that is reported as absent would reveal nothing about the group.
+	grounds := rpc.LookupGrounds{MayCreate: r.CreateInternalTopics && !topic.Absent}
+	if !topic.MayFindCoordinator(grounds) {
 		if r.notFound == nil || time.Since(r.searchedAt) >= searchInterval {
 			r.notFound = r.findByDescribing(ctx, topic, metadata.Brokers)
 			r.searchedAt = time.Now()

@@ -74,15 +74,16 @@ type layout struct {
 	// metadata is the broker that serves metadata polls.
 	metadata *int32
 	// offsets has the leader of each partition of __consumer_offsets, -1 for none. It is empty if
-	// the topic is absent or hidden.
+	// the topic is absent or hidden, or the servers use another hash.
 	offsets   []int32
 	offsetsID [16]byte
 	// modulus is the partition count with which the brokers hash group names; positive if offsets
 	// is not empty.
 	modulus int32
-	// offsetsHidden is set if DESCRIBE on __consumer_offsets is denied, or its state is not known
-	// yet.
-	offsetsHidden bool
+	// offsetsErr is why offsets is empty, or nil if the topic is reported as absent. A topic whose
+	// state is not known yet counts as denied.
+	offsetsErr         error
+	mayFindCoordinator bool
 }
 
 // place returns a group's partition of __consumer_offsets and its leader, -1 for none. offsets
@@ -99,7 +100,7 @@ func (l layout) place(group string) (partition, leader int32) {
 // hide the topic by reporting it as absent, so every broker must also have listed no groups. The
 // caller holds mu.
 func (w *watcher) offsetsAbsent() bool {
-	if len(w.layout.offsets) > 0 || w.layout.offsetsHidden {
+	if len(w.layout.offsets) > 0 || w.layout.offsetsErr != nil {
 		return false
 	}
 	return !slices.ContainsFunc(w.layout.brokers, func(node int32) bool {

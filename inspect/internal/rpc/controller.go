@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -40,9 +39,8 @@ func (cluster *Cluster) MetadataController(ctx context.Context, metadata *kmsg.M
 		return 0, errs[listed[0]]
 	}
 	// Redpanda never runs KRaft, whichever of Kafka's features it advertises.
-	isRedpanda := strings.HasPrefix(wire.OrEmpty(metadata.ClusterID), "redpanda.")
 	for _, resp := range versions {
-		if showsKRaft(resp) && !isRedpanda {
+		if showsKRaft(resp) && !IsRedpanda(metadata) {
 			return 0, ErrRandomController
 		}
 	}

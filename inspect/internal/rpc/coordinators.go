@@ -225,9 +225,10 @@ func (cluster *Cluster) AwaitCoordinators(ctx context.Context, topic *StateTopic
 		for name, c := range named {
 			partition := topic.PartitionOf(name)
 			hasLeader := partition != nil && topic.LeaderOf(*partition) != nil
+			mayRecover := creating || hasLeader || topic.OtherHash
 			switch {
 			case c.Problem == nil:
-			case CoordinatorMoved(c.Problem.Cause) && (creating || hasLeader):
+			case CoordinatorMoved(c.Problem.Cause) && mayRecover:
 				pending = true
 				transient[name] = c
 			case errors.Is(c.Problem.Cause, context.DeadlineExceeded) && transient[name].Problem != nil:
@@ -345,8 +346,16 @@ func Coordinators[T any](ctx context.Context, cluster *Cluster, groups []string,
 	defer cancel()
 	all := make(map[string]GroupResult[T], len(groups))
 	transient := map[string]error{}
+	mayFind := at == nil // the caller has already decided so
 	for attempt := 0; len(groups) > 0; attempt++ {
-		sendToCoordinators(ctx, cluster, groups, at, send, all)
+		due := groups
+		if attempt > 0 && !mayFind {
+			at, mayFind = cluster.relocate(ctx, groups)
+			if !mayFind {
+				due = slices.DeleteFunc(slices.Clone(groups), func(group string) bool { _, found := at[group]; return !found })
+			}
+		}
+		sendToCoordinators(ctx, cluster, due, at, send, all)
 		var moved []string
 		for _, group := range groups {
 			switch err := all[group].Err; {

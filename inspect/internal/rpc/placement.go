@@ -75,8 +75,8 @@ func (c *placementCache) put(topic string, p placement) {
 //
 // The synthetic names start with names[0], so that a prefixed ACL covers them.
 func (cluster *Cluster) InferPlacement(ctx context.Context, t *StateTopic, names ...string) []problem.Problem {
-	if t.Count == nil {
-		return nil // FindCoordinator could create the topic
+	if t.Count == nil || t.OtherHash {
+		return nil // there is no modulus to infer
 	}
 	p, ok := cluster.placements.get(t, cluster.Limiter != nil)
 	if !ok {

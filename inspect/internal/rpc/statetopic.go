@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -26,13 +27,14 @@ type StateTopic struct {
 	Absent    bool
 	Concealed bool             // reported as absent, but may exist
 	Hidden    bool             // DESCRIBE is denied, so it may be absent
+	OtherHash bool             // the topic is visible, but the servers do not hash names as Kafka does
 	Problem   *problem.Problem // why Modulus is nil
 }
 
 // OffsetsTopic is the StateTopic __consumer_offsets.
 type OffsetsTopic = StateTopic
 
-// MayBeAbsent reports whether FindCoordinator could create the topic.
+// MayBeAbsent reports whether metadata fails to show that the topic exists.
 func (t *StateTopic) MayBeAbsent() bool { return t.Absent || t.Hidden }
 
 // IsKnownAbsent reports whether the topic is reported as absent, and nothing contradicts that.
@@ -67,6 +69,14 @@ func (t *StateTopic) LeaderOf(partition int32) *int32 {
 // ErrConcealed means that the brokers have groups but report __consumer_offsets as absent.
 var ErrConcealed = errors.New("the brokers do not show this topic although they have groups; the service hides it, or stores groups elsewhere")
 
+// ErrOtherHash means that __consumer_offsets is visible, but a group's partition cannot be computed.
+var ErrOtherHash = errors.New("the servers run Redpanda, which hashes group IDs differently from Kafka, so a group's partition of " + OffsetsTopicName + " is unknown")
+
+// IsRedpanda reports whether the cluster ID is that of a Redpanda cluster.
+func IsRedpanda(metadata *kmsg.MetadataResponse) bool {
+	return strings.HasPrefix(wire.OrEmpty(metadata.ClusterID), "redpanda.")
+}
+
 // DetectConcealed marks t as concealed if it is reported as absent but may exist. listing must have
 // been read after t.
 //
@@ -74,9 +84,6 @@ var ErrConcealed = errors.New("the brokers do not show this topic although they 
 // request shows, or the server hides it or stores groups elsewhere, as some managed services do.
 // (Kafka itself returns an authorization error for a hidden topic.) If the listing failed, the
 // topic's existence is unknown.
-//
-// FindCoordinator is unsafe even if groups are listed: they can outlive a deleted topic briefly,
-// and the request would recreate it.
 func (cluster *Cluster) DetectConcealed(ctx context.Context, t *StateTopic, listing Listing) {
 	if !t.IsKnownAbsent() || len(listing.Groups)+len(listing.Problems) == 0 {
 		return
@@ -191,6 +198,10 @@ func stateTopicFrom(resp *kmsg.MetadataResponse, kind CoordinatorKind) *StateTop
 			Code: problem.RequestFailed, Target: kind.Topic,
 			Message: "the broker shows " + kind.Topic + " without partitions",
 		}
+	case IsRedpanda(resp) && kind.Topic == OffsetsTopicName:
+		topic.Count = new(int32(len(topic.Partitions)))
+		topic.OtherHash = true
+		topic.Problem = &problem.Problem{Code: problem.OffsetsTopicConcealed, Target: kind.Topic, Cause: ErrOtherHash, Message: ErrOtherHash.Error()}
 	default:
 		count := int32(len(topic.Partitions))
 		topic.Count, topic.Modulus = &count, &count

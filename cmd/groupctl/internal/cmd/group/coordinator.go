@@ -34,7 +34,7 @@ topic name or id), and the topic is __share_group_state.
 Every name has a coordinator, even if the group does not exist. If the internal topic does
 not exist yet, only the hash is shown, because FindCoordinator would create the topic. Pass
 --create-internal-topic to allow that. If a service has groups but hides the topic, only HASH
-and COORDINATOR are shown, with a warning.
+and COORDINATOR are shown, with a warning. The same holds on Redpanda, which uses another hash.
 
 The exit code is 5 if a coordinator is unavailable: it does not respond, or its partition has
 no leader or fewer in-sync replicas than min.insync.replicas.
