@@ -13,6 +13,10 @@ import (
 // owner to commit its backlog. The Java client commits every five seconds.
 const caughtUpWithin = 15 * time.Second
 
+// minUnchangedCommits is how many commits of the same offset show that a member
+// commits while idle. One could be its final commit.
+const minUnchangedCommits = 2
+
 // whyNotIdle returns evidence that a member that stopped committing before r
 // had work to do, or "" if it may have been idle. Either it usually commits
 // even without new records, or its partitions built up a backlog at their usual
@@ -23,7 +27,7 @@ func (h *history) whyNotIdle(m watch.Member, r *rebalance, last time.Time, silen
 	for _, topic := range m.Assigned {
 		for _, p := range topic.Partitions {
 			own, successors := splitCommits(h.commits[topicpart.Of(topic.Topic, p)], assigned, r.at)
-			if h.countUnchanged(own) >= 2 {
+			if h.countUnchanged(own) >= minUnchangedCommits {
 				return "it usually commits even without new records"
 			}
 			rate, isKnown := commitRate(own)

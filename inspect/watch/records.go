@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// Polls and log records show the same changes of a classic group, in no fixed order. To report each
-// change once, a group takes its events from one source at a time:
+// A poll of the coordinator and a read of the log show the same changes of a classic group, in no
+// fixed order. To report each change once, a group takes its events from one source at a time: none
+// while it is in groups.held, the log while groupState.followsLog is set, and otherwise polls.
 //
 //	source  input                                        next source
 //	(held)  a generation's record, or a confirming read  log
@@ -18,7 +19,8 @@ import (
 // A confirming read begins after a poll's response, reaches the end of the partition, and has no
 // record of the group. Every later record is therefore newer than that poll.
 //
-// Either source can show a deletion first:
+// Either source can show a deletion first. The states awaitsTombstone and tombstoned are fields of
+// groupState, and a group exists if neither is set and it is not absent:
 //
 //	state            input                               result
 //	exists           a poll finds no group               report it; awaitsTombstone
@@ -34,29 +36,29 @@ import (
 // To make it switch to records, pass it a read of the log to its end, a poll of the group, and a
 // second read to the end. It switches if the second read has no record of the group. Repeat these
 // steps after you skip records ([RecordsLook.Gaps]).
-func (d *Differ) Records(poll RecordsLook) []Event {
-	if poll.Answered.IsZero() {
-		poll.Answered = poll.At
+func (d *Differ) Records(read RecordsLook) []Event {
+	if read.Answered.IsZero() {
+		read.Answered = read.At
 	}
-	d.trackPartitions(poll)
+	d.trackPartitions(read)
 	latest := map[string]*GroupRecord{} // by group
-	for i := range poll.Records {
-		latest[poll.Records[i].Group] = &poll.Records[i]
+	for i := range read.Records {
+		latest[read.Records[i].Group] = &read.Records[i]
 	}
-	events, caughtUp := d.release(poll, latest)
-	for _, record := range poll.Records {
+	events, caughtUp := d.release(read, latest)
+	for _, record := range read.Records {
 		state, known := d.groups.known[record.Group]
 		usesRecords := known && (state.followsLog || state.absent)
 		if usesRecords && !caughtUp[record.Group] {
-			events = append(events, recordEvents(state, record, poll.Answered)...)
+			events = append(events, recordEvents(state, record, read.Answered)...)
 		}
 	}
 	for name, state := range d.groups.known {
 		if latest[name] != nil {
 			state.respondedAt = time.Time{} // the poll may predate the record
 		}
-		if slices.ContainsFunc(poll.Partitions, state.hasLog) {
-			state.reachedLogEnd(poll)
+		if slices.ContainsFunc(read.Partitions, state.hasLog) {
+			state.reachedLogEnd(read)
 		}
 	}
 	return events
