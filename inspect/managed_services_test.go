@@ -212,7 +212,8 @@ func TestTheLogIsReadFromBrokersWithoutTopicIDs(t *testing.T) {
 }
 
 // Redpanda exposes __consumer_offsets but places groups by jump_consistent_hash(xxhash64(group))
-// (coordinator_ntp_mapper), so the partition that Kafka would choose has no record of the group.
+// (coordinator_ntp_mapper), so the partition that Kafka would choose has no record of the group. Here
+// the cluster ID does not reveal such a server.
 func TestAMissingRecordDoesNotImplyAMissingGroup(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -44,6 +45,15 @@ func coordinateNoGroups(fake *kafkatest.Cluster) {
 	fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.DescribeGroups, kmsg.OffsetFetch}, Err: kerr.NotCoordinator, Count: -1})
 }
 
+// commitClaimed commits as member.RunPartitions does, which makes DescribeGroups look for a second group.
+func commitClaimed(t *testing.T, fake *kafkatest.Cluster) {
+	var offsets kadm.Offsets
+	offsets.Add(kadm.Offset{Topic: "orders", LeaderEpoch: -1, Metadata: "a groupkit.owner=1"})
+	if err := kadm.NewClient(newClient(t, fake)).CommitAllOffsets(t.Context(), "workers", offsets); err != nil {
+		t.Fatal(err)
+	}
+}
+
 func TestOffsetsTopicIsNeverCreated(t *testing.T) {
 	t.Parallel()
 	visible := kfake.SeedTopics(50, offsetsTopic)
@@ -64,7 +74,7 @@ func TestOffsetsTopicIsNeverCreated(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
 				fake := newFake(t, append(state.options, kfake.SeedTopics(1, "orders"))...)
 				if state.listed {
-					commit(t, fake, "workers", "orders", 0)
+					commitClaimed(t, fake)
 				}
 				if state.denied {
 					hideOffsetsTopic(fake)

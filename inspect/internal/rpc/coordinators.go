@@ -346,16 +346,8 @@ func Coordinators[T any](ctx context.Context, cluster *Cluster, groups []string,
 	defer cancel()
 	all := make(map[string]GroupResult[T], len(groups))
 	transient := map[string]error{}
-	mayFind := at == nil // the caller has already decided so
 	for attempt := 0; len(groups) > 0; attempt++ {
-		due := groups
-		if attempt > 0 && !mayFind {
-			at, mayFind = cluster.relocate(ctx, groups)
-			if !mayFind {
-				due = slices.DeleteFunc(slices.Clone(groups), func(group string) bool { _, found := at[group]; return !found })
-			}
-		}
-		sendToCoordinators(ctx, cluster, due, at, send, all)
+		sendToCoordinators(ctx, cluster, groups, at, send, all)
 		var moved []string
 		for _, group := range groups {
 			switch err := all[group].Err; {
@@ -394,7 +386,7 @@ func sendToCoordinators[T any](ctx context.Context, cluster *Cluster, groups []s
 		}
 	}
 	if len(unplaced) > 0 {
-		named := cluster.FindCoordinators(ctx, unplaced)
+		named := cluster.locate(ctx, unplaced)
 		for _, group := range unplaced {
 			if c := named[group]; c.Problem != nil {
 				all[group] = GroupResult[T]{Err: c.Problem.Cause}

@@ -1,6 +1,11 @@
 package rpc
 
-import "context"
+import (
+	"cmp"
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
 
 // LookupGrounds are a caller's reasons to send FindCoordinator although metadata does not show the
 // state topic. The zero value has none.
@@ -29,18 +34,28 @@ func (t *StateTopic) MayFindCoordinator(grounds LookupGrounds) bool {
 	return true
 }
 
-// relocate finds the coordinators of groups that have moved, if FindCoordinator may not be sent.
-// mayFind reports that it may, and at is then nil.
-func (cluster *Cluster) relocate(ctx context.Context, groups []string) (at map[string]int32, mayFind bool) {
-	ctx, cancel := Step(ctx, Half)
-	defer cancel()
+// locate finds the coordinators of groups, with FindCoordinator if that may be sent. If
+// __consumer_offsets is hidden, the caller must have seen a group. The result has an entry for every group.
+func (cluster *Cluster) locate(ctx context.Context, groups []string) map[string]CoordinatorOrProblem {
 	topic, metadata, err := cluster.OffsetsTopicAndBrokers(ctx)
-	if err != nil {
-		return nil, false
+	var at map[string]int32
+	var failed map[string]error
+	switch {
+	case err != nil:
+	case topic.MayFindCoordinator(LookupGrounds{HasGroups: true}):
+		return cluster.FindCoordinators(ctx, groups)
+	default:
+		describing, cancel := Step(ctx, Half)
+		defer cancel()
+		at, failed = cluster.CoordinatorsByDescribing(describing, metadata.Brokers, groups)
 	}
-	if topic.MayFindCoordinator(LookupGrounds{HasGroups: true}) {
-		return nil, true
+	found := make(map[string]CoordinatorOrProblem, len(groups))
+	for _, group := range groups {
+		if node, ok := at[group]; ok {
+			found[group] = CoordinatorOrProblem{Node: &node}
+			continue
+		}
+		found[group] = GroupKind.lookupFailed(group, cmp.Or[error](err, failed[group], kerr.CoordinatorNotAvailable))
 	}
-	at, _ = cluster.CoordinatorsByDescribing(ctx, metadata.Brokers, groups) // the caller retries
-	return at, false
+	return found
 }
