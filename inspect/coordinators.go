@@ -229,12 +229,16 @@ func unavailable(kind rpc.CoordinatorKind, row Coordinator) []Problem {
 	return nil
 }
 
+// errDisputed is the cause of a [CodeCoordinatorMismatch] that no other hash can explain.
+var errDisputed = errors.New("the brokers name different coordinators")
+
 // mismatch returns a problem if the row's sources disagree. reporters maps each coordinator to the
 // brokers that returned it, and is empty if all brokers agree.
 func mismatch(kind rpc.CoordinatorKind, row Coordinator, reporters map[int32][]int32) []Problem {
 	p := Problem{Code: CodeCoordinatorMismatch, Target: row.Name}
 	switch {
 	case len(reporters) > 0:
+		p.Cause = errDisputed
 		var views []string
 		for _, coordinator := range wire.SortedKeys(reporters) {
 			views = append(views, fmt.Sprintf("broker %d according to %s", coordinator, rpc.BrokerList(reporters[coordinator])))

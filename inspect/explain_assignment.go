@@ -22,8 +22,11 @@ const streamsAssignor = "stream"
 // unknown, in transition or paused for a reset.
 func checkAssignment(group *Group, lastPoll *watch.Group, partitions []Partition, samples lagSamples) []explain.Check {
 	current := watchGroup(described{group: group})
-	if !hasFinalAssignment(lastPoll) || !hasFinalAssignment(&current) {
+	if !hasFinalAssignment(lastPoll) {
 		return nil
+	}
+	if !hasFinalAssignment(&current) {
+		return []explain.Check{inconclusiveCheck(explain.CheckAssignment, "whether the assignment is valid: it began to change after the last poll")}
 	}
 	topics := topicSizes(group.Lag, partitions)
 	earlier := map[assign.Violation]bool{}

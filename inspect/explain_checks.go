@@ -172,6 +172,9 @@ func (f *groupFacts) checkHistory() []explain.Check {
 	if limits := ofClass(classLimit, f.historyWarnings()); len(limits) > 0 {
 		return []explain.Check{inconclusiveCheck(explain.CheckHistory, "part of the group's history: see the warnings")}
 	}
+	if f.eventsErr != nil {
+		return []explain.Check{inconclusiveCheck(explain.CheckHistory, "part of the members' logs: see the errors")}
+	}
 	return nil
 }
 

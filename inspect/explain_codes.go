@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 
 	"github.com/groupkit/groupkit/inspect/explain"
@@ -73,9 +74,21 @@ var codeMeanings = map[Code]codeMeaning{
 	CodeTopicUnsubscribed: {class: classRoutine}, // offsets outlive a subscription
 }
 
+// meaningOf returns the meaning of a problem's code, unless its cause rules out the harmless explanation.
+func meaningOf(p Problem) codeMeaning {
+	meaning := codeMeanings[p.Code]
+	switch {
+	case errors.Is(p.Cause, errDisputed):
+		meaning = codeMeaning{class: classFault, confidence: explain.Possible}
+	case errors.Is(p.Cause, errRecordsLost):
+		meaning.confidence = explain.Likely
+	}
+	return meaning
+}
+
 // ofClass returns the problems of one class.
 func ofClass(class codeClass, problems ...[]Problem) []Problem {
-	return slices.DeleteFunc(slices.Concat(problems...), func(p Problem) bool { return codeMeanings[p.Code].class != class })
+	return slices.DeleteFunc(slices.Concat(problems...), func(p Problem) bool { return meaningOf(p).class != class })
 }
 
 // faultChecks returns a failed check for each fault among the problems. role is the check that the
@@ -83,7 +96,7 @@ func ofClass(class codeClass, problems ...[]Problem) []Problem {
 func faultChecks(role explain.CheckKind, problems ...[]Problem) []explain.Check {
 	var checks []explain.Check
 	for _, p := range ofClass(classFault, problems...) {
-		meaning := codeMeanings[p.Code]
+		meaning := meaningOf(p)
 		checks = append(checks, failedCheck(cmp.Or(meaning.fails, role), meaning.confidence, p.Message))
 	}
 	return checks

@@ -11,6 +11,8 @@ import (
 
 	"github.com/groupkit/groupkit/inspect/explain"
 	"github.com/groupkit/groupkit/inspect/internal/poll"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
+	"github.com/groupkit/groupkit/inspect/offsetslog"
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
@@ -143,5 +145,59 @@ func TestExplainUsesTheBrokersLagOfAShareGroup(t *testing.T) {
 	f.samples.add(f.groupWithLag())
 	if got := fmt.Sprint(f.diagnose().Verdicts); !strings.Contains(got, "its lag is 0") || len(f.samples.idle()) > 0 {
 		t.Errorf("got %s and the idle partitions %v, want a lag of 0 and none", got, f.samples.idle())
+	}
+}
+
+func TestExplainRemembersAnOffsetOutsideTheLog(t *testing.T) {
+	f := factsOf("classic", ownerOf("a", "orders", 0, 1))
+	row := &f.groupWithLag().Lag.Partitions[0]
+	for _, committed := range []int64{2, 9} {
+		measure(row, &rpc.CommittedOffset{Offset: committed, Lag: -1}, rpc.LogEnds{Start: 7, Stable: 9, End: 9})
+		f.samples.add(f.groupWithLag())
+	}
+	if got := f.diagnose().Verdicts[0]; got.Cause != explain.OffsetsOutOfRange {
+		t.Errorf("got %+v, want %s", got, explain.OffsetsOutOfRange)
+	}
+}
+
+func TestExplainDoubtsAJumpOverTheLogStart(t *testing.T) {
+	for start, want := range map[int64]explain.Sureness{0: explain.Certain, 3: explain.Certain, 20: explain.Possible, 30: explain.Certain} {
+		f := factsOf("classic", ownerOf("a", "orders", 0, 1))
+		f.groupWithLag().Lag.Partitions[0].Start = &start
+		for _, offset := range []int64{2, 4, 6, 30, 32} {
+			f.logged = append(f.logged, explain.Observation{At: f.began, Source: explain.SourceLog, Commit: &explain.Commit{Topic: "orders", Offset: offset}})
+		}
+		if got := f.diagnose().Verdicts[0]; got.Sure != want {
+			t.Errorf("with the log start at %d: got %+v, want %s", start, got, want)
+		}
+	}
+}
+
+func TestExplainMeasuresNoClockByARepeatedOffset(t *testing.T) {
+	f := factsOf("classic")
+	for i, offset := range []int64{5, 0, 5} {
+		f.commits.addLogged([]LogEntry{{Timestamp: f.began.Add(time.Duration(i) * time.Minute), Commit: &offsetslog.Commit{Offset: &offset}}})
+	}
+	f.recorder.Seen = []explain.Observation{{At: f.began, Commit: &explain.Commit{Offset: 5}}}
+	f.alignClocks(f.began.Add(time.Hour))
+	if got := f.warnings(); len(got) > 0 {
+		t.Errorf("got the warnings %v, want none", got)
+	}
+}
+
+func TestExplainWeighsAWarningByItsCause(t *testing.T) {
+	lost := func(offsets int64) []Problem {
+		return lagWarnings("g", &GroupLag{Partitions: []PartitionLag{{Committed: new(int64), Start: &offsets, Lost: offsets}}})
+	}
+	for want, warnings := range map[string][]Problem{
+		"broker-fault possible":         mismatch(rpc.GroupKind, Coordinator{}, map[int32][]int32{1: {1}, 2: {2}}),
+		"offsets-out-of-range possible": lost(1),
+		"offsets-out-of-range likely":   lost(2),
+	} {
+		f := factsOf("classic", ownerOf("a", "orders", 0, 1))
+		f.brokers.coordinator.Warnings = warnings
+		if got := f.diagnose().Verdicts[0]; fmt.Sprintf("%s %s", got.Cause, got.Sure) != want {
+			t.Errorf("got %+v, want %s", got, want)
+		}
 	}
 }

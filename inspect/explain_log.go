@@ -31,7 +31,7 @@ func (in *Inspector) logged(ctx context.Context, group string, since time.Time, 
 		within.Limit = explainedEntries
 		answer, _ := in.OffsetsLog(ctx, group, within) // the error is also in Errors
 		h, reported := answer.Data, false
-		reaches := h != nil && len(h.Entries) > 0 && h.Entries[0].Timestamp.Before(since)
+		reaches := h != nil && len(h.Entries) > 0 && h.Entries[0].Timestamp.Before(since) && slices.ContainsFunc(h.Entries, standsAlone)
 		for _, p := range append(answer.Errors, answer.Warnings...) {
 			if p.Code == CodeStateTopicResized && h != nil { // the log was still read
 				warn(p)
@@ -105,3 +105,6 @@ func (in *Inspector) logged(ctx context.Context, group string, since time.Time, 
 	}
 	return all, from, problems
 }
+
+// standsAlone reports whether an entry can be analyzed without the record of its epoch.
+func standsAlone(e LogEntry) bool { return e.Kind != LogMember && e.Kind != LogTarget }

@@ -9,6 +9,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/explain"
 	"github.com/groupkit/groupkit/inspect/internal/poll"
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
+	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/internal/xtime"
 )
 
@@ -29,6 +30,8 @@ const (
 type lagSample struct {
 	at      time.Time
 	offsets map[rpc.PartitionID]sampledOffsets
+	// outOfRange has the warnings about committed offsets outside the log.
+	outOfRange []Problem
 }
 
 // sampledOffsets are the fields of a [PartitionLag] that a sample keeps.
@@ -80,7 +83,7 @@ func (s *lagSamples) add(group *Group) {
 	if group.Lag == nil {
 		return
 	}
-	sample := lagSample{time.Now(), map[rpc.PartitionID]sampledOffsets{}}
+	sample := lagSample{at: time.Now(), offsets: map[rpc.PartitionID]sampledOffsets{}, outOfRange: lagWarnings(group.Group, group.Lag)}
 	for _, row := range group.Lag.Partitions {
 		switch {
 		case row.End == nil, row.Unsubscribed:
@@ -171,7 +174,10 @@ func (s lagSamples) totals(group *Group, omitted map[rpc.PartitionID]bool) (all 
 		var total explain.LagSample
 		for _, p := range counted {
 			o := sample.offsets[p]
-			total.Committed += o.end - *o.lag // the start offset of a share group trails its progress
+			if wire.OrEmpty(group.Type) == wire.TypeShare { // its start offset trails its progress
+				o.committed = o.end - *o.lag
+			}
+			total.Committed += o.committed
 			total.Lag += *o.lag
 		}
 		all = append(all, explain.Observation{At: sample.at, Source: explain.SourcePoll, Lag: &total})

@@ -1,8 +1,10 @@
 package inspect
 
 import (
+	"errors"
 	"fmt"
 
+	"github.com/groupkit/groupkit/inspect/internal/progress"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/internal/shell"
 )
@@ -30,7 +32,7 @@ func lagWarnings(group string, lag *GroupLag) []Problem {
 	}
 	if lostIn != nil {
 		warnings = append(warnings, Problem{
-			Code: CodeCommittedBeforeStart, Target: group,
+			Code: CodeCommittedBeforeStart, Target: group, Cause: lossCause(lostIn),
 			Message: fmt.Sprintf("the group %q has committed offsets before the log start offset in %s, so records were deleted unconsumed: most in %s-%d (committed %d, log start %d); its members resume according to auto.offset.reset",
 				group, countPartitions(lost), lostIn.Topic, lostIn.Partition, *lostIn.Committed, *lostIn.Start),
 		})
@@ -43,6 +45,16 @@ func lagWarnings(group string, lag *GroupLag) []Problem {
 		})
 	}
 	return warnings
+}
+
+// errRecordsLost is the cause of a [CodeCommittedBeforeStart] that a transaction marker cannot explain.
+var errRecordsLost = errors.New("records were deleted unconsumed")
+
+func lossCause(row *PartitionLag) error {
+	if progress.HasRecords(*row.Committed, *row.Start) {
+		return errRecordsLost
+	}
+	return nil
 }
 
 func countPartitions(n int) string {

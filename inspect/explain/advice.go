@@ -202,6 +202,12 @@ const (
 
 	adviceFindShared = "Look for a cause that the partitions share, such as a database or service that is down, in the members' logs (--events). Skipping records does not help."
 
+	adviceCheckOwners = "Check the processes, hosts and logs (--events) of these partitions' owners: they may be hanging, or cut off from a service that the other members reach. Skipping records does not help."
+
+	adviceCheckExited = "Check whether the owners' processes still run, and whether a deployment changed their instance ids. If they have exited, remove them (groupctl group remove-member). Otherwise: "
+
+	adviceFindSeek = "Check the owner's log (--events) at these times for a seek or an offset reset, as in an error handler that starts over. Adding members does not help."
+
 	adviceFixReported = "Fix the problem that the member reports."
 
 	adviceFixShared = "Fix the problem that the member reports, such as a database or service that is down. Skipping records does not help."
@@ -241,7 +247,7 @@ const (
 
 	adviceFixAssignment = "Check the group leader's assignor (groupctl group describe names the leader). A partition with several owners is processed more than once, and an owner that does not subscribe to the topic may never consume it. If the subscriptions differ, give all members the same topics. If a static member restarted with other topics, trigger a rebalance (groupctl group remove-member)."
 
-	adviceResetOffsets = "Find the partitions (groupctl group describe --partitions), and preview a reset of their offsets (groupctl group reset). Until then, members follow auto.offset.reset: they skip or repeat records, or with none, stop consuming. Offsets past the end come from another cluster, a recreated topic or an unclean election. Offsets before the start mean that records were deleted before the group consumed them."
+	adviceResetOffsets = "Find the partitions (groupctl group describe --partitions), and preview a reset of their offsets (groupctl group reset). Until then, members follow auto.offset.reset: they skip or repeat records, or with none, stop consuming. Offsets past the end come from another cluster, a recreated topic or an unclean election. Offsets before the start mean that records were deleted before the group consumed them, unless only a transaction marker is gone. If the group no longer consumes the topic, delete its offsets instead (groupctl group delete-offsets)."
 
 	adviceCheckPolling = "Check that the members still poll and acknowledge records. If a record takes long to process, observe the group for longer (--for 2m)."
 

@@ -131,7 +131,10 @@ func (h *history) isExplainedByCheck(backlog Observation) bool {
 func withChecks(h *history, ordinary *finding, all []*finding) []*finding {
 	coordinator := failedChecks(h, CheckCoordinator)
 	if len(coordinator) > 0 {
-		if coordinator[0].Sure != Certain {
+		switch coordinator[0].Sure {
+		case Possible:
+			coordinator[0].Says = "Some members may be unable to find the group's coordinator. They can then neither commit nor complete a rebalance."
+		case Likely:
 			coordinator[0].Says = "The group's coordinator is unavailable to this client. Members that cannot reach it can neither commit nor complete a rebalance."
 		}
 		all = replaceSymptoms(h, coordinator[0], ordinary, all)

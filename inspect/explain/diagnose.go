@@ -207,8 +207,31 @@ func detectUnexplained(h *history) *finding {
 	if verdict.Explains == 0 {
 		return nil
 	}
+	addPattern(verdict, h.rebalancesOf(verdict))
 	verdict.Says = fmt.Sprintf("%d of %s cannot be explained.", verdict.Explains, countNoun(len(h.rebalances), "rebalance"))
 	return verdict
+}
+
+// addPattern adds the frequency of repeated rebalances, and their leader if they share one. Of the
+// members that rejoin with unchanged metadata, only the leader triggers a rebalance.
+func addPattern(verdict *finding, all []*rebalance) {
+	if len(all) < minRepeats {
+		return
+	}
+	last := all[len(all)-1]
+	leader := last.after.Leader
+	var at []time.Time
+	for _, r := range all {
+		at = append(at, r.at)
+		if leader == nil || r.after.Leader == nil || *r.after.Leader != *leader {
+			leader = nil
+		}
+	}
+	text := "this happened " + frequency(at)
+	if leader != nil {
+		text += fmt.Sprintf("; the leader, %s, triggers a rebalance whenever it rejoins", memberName(refIn(last.after, *leader)))
+	}
+	verdict.addEvidence(last.at, last.source, text)
 }
 
 // claimOrdinary claims the remaining rebalances that changed membership or were

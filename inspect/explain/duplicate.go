@@ -79,10 +79,14 @@ func detectDuplicates(h *history) []*finding {
 }
 
 // detectAlternatingProcesses finds the crash loops in which an instance ID passes back and forth
-// between clients or hosts. Each process is fenced by the other, and is restarted.
+// between clients or hosts. Each process is fenced by the other, and is restarted. Kafka keeps the client
+// and host of an instance's first process, so only member logs or other servers show this.
 func detectAlternatingProcesses(loops [][]*departure) []*finding {
 	var found []*finding
 	for _, loop := range loops {
+		if loop[0].member.Classic != nil {
+			continue // KIP-848 rejects a second process
+		}
 		restarts := slices.DeleteFunc(slices.Clone(loop), func(d *departure) bool { return !d.isStaticRestart() || d.rebalance.claimedBy != nil })
 		clientsAlternate := alternates(restarts, func(m watch.Member) string { return m.ClientID })
 		hostsAlternate := alternates(restarts, func(m watch.Member) string { return m.Host })

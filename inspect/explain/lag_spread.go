@@ -2,6 +2,7 @@ package explain
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/groupkit/groupkit/inspect/watch"
 )
@@ -44,22 +45,29 @@ func lagSpreadOf(h *history) lagSpread {
 	return s
 }
 
-// describe adds the holder of the lag and the idle members to a verdict.
-func (s lagSpread) describe(verdict *finding) {
+// clauses describes the holder of the lag and the idle members, if there are any.
+func (s lagSpread) clauses() []string {
+	var all []string
 	if s.holder != nil {
 		percent := 100 * float64(s.holderLag) / float64(s.lag)
-		verdict.Says += fmt.Sprintf(" %s holds %.0f%% of the lag, and owns %d of %s.",
-			memberName(s.holder.MemberRef), percent, countPartitions(s.holder.Assigned), countNoun(s.partitions, "partition"))
+		all = append(all, fmt.Sprintf("%s holds %.0f%% of the lag, and owns %d of %s",
+			memberName(s.holder.MemberRef), percent, countPartitions(s.holder.Assigned), countNoun(s.partitions, "partition")))
 	}
 	if s.idle > 0 {
-		verdict.Says += fmt.Sprintf(" %d of %s %s no partition.", s.idle, countNoun(s.members, "member"), plural(s.idle, "owns", "own"))
+		all = append(all, fmt.Sprintf("%d of %s %s no partition", s.idle, countNoun(s.members, "member"), plural(s.idle, "owns", "own")))
+	}
+	return all
+}
+
+func (s lagSpread) describe(verdict *finding) {
+	for _, clause := range s.clauses() {
+		verdict.Says += " " + clause + "."
 	}
 }
 
-// describeIfIdle is like describe, but adds nothing if every member owns a partition.
-func (s lagSpread) describeIfIdle(verdict *finding) {
-	if s.idle > 0 {
-		s.describe(verdict)
+func (s lagSpread) addEvidence(verdict *finding, at time.Time) {
+	for _, clause := range s.clauses() {
+		verdict.addEvidence(at, SourcePoll, clause)
 	}
 }
 

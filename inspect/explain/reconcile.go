@@ -2,6 +2,7 @@ package explain
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/groupkit/groupkit/inspect/explain/internal/about"
@@ -47,7 +48,7 @@ func laggingMembers(h *history) []*stall {
 	var all []*stall
 	open := map[string]*stall{}
 	had := map[string][]watch.TopicPartitions{} // at the previous poll
-	for _, o := range h.polls {
+	for i, o := range h.polls {
 		if o.Look.Type != "consumer" || o.Look.Generation == nil {
 			clear(open)
 			clear(had)
@@ -63,6 +64,9 @@ func laggingMembers(h *history) []*stall {
 			u := open[m.ID]
 			if u == nil || u.epoch != *m.Epoch {
 				u = &stall{since: o.At, epoch: *m.Epoch, member: m}
+				if i == 0 {
+					u.since = laggingSince(h, m, o.At)
+				}
 				open[m.ID] = u
 				all = append(all, u)
 			}
@@ -76,6 +80,24 @@ func laggingMembers(h *history) []*stall {
 		}
 	}
 	return all
+}
+
+// laggingSince returns when the log shows the group passing the epoch that a member had at a poll, or
+// else the time of the poll.
+func laggingSince(h *history, m watch.Member, polled time.Time) time.Time {
+	since := polled
+	earlier, _ := splitAt(h.all, polled)
+	for _, o := range slices.Backward(earlier) {
+		if o.Record == nil {
+			continue
+		}
+		isMember := slices.ContainsFunc(o.Record.Members, func(other watch.Member) bool { return other.ID == m.ID })
+		if !isMember || o.Record.Generation <= *m.Epoch {
+			break
+		}
+		since = o.At
+	}
+	return since
 }
 
 // without returns the partitions that are in list but not in others.

@@ -69,6 +69,9 @@ func crashLoops(h *history, departures []*departure) [][]*departure {
 		if n := len(all); n > 0 && emptiedWithin(h, all[n-1].rebalance, crashedWithin) {
 			all = returned(all)
 		}
+		if outpacesDeployments(all) {
+			return false
+		}
 		return len(all)-deployments < minRepeats || !isOften(len(all), meanGap(all)) || isSoleMemberDeployed(all)
 	})
 }

@@ -63,8 +63,14 @@ func isSoleMemberDeployed(all []*departure) bool {
 	return !slices.ContainsFunc(all, isOther) && meanGap(all) >= betweenDeployments
 }
 
+// outpacesDeployments reports whether a static member restarts too often for deployments, whatever
+// the other members do. Kubernetes restarts a crashing process about every five minutes.
+func outpacesDeployments(all []*departure) bool {
+	return len(all) > maxOrdinary && meanGap(all) < restartWithin && slices.ContainsFunc(all, (*departure).isStaticRestart)
+}
+
 // addRestarts adds the restarts without a rebalance to the evidence of a [Fine] verdict. An instance
-// that restarts again soon may be at the start of a crash loop.
+// that restarts again may be at the start of a crash loop.
 func addRestarts(h *history, verdict *finding) {
 	latest := map[identity]time.Time{}
 	for _, d := range h.allDepartures {
@@ -74,8 +80,11 @@ func addRestarts(h *history, verdict *finding) {
 		}
 		verdict.addEvidence(r.at, r.source, describeRestart(d))
 		instance := identityOf(d.member.MemberRef)
-		if r.at.Sub(latest[instance]) < betweenDeployments {
+		switch gap := r.at.Sub(latest[instance]); {
+		case gap < betweenDeployments:
 			verdict.limitConfidence(Possible)
+		case gap < restartWithin:
+			verdict.limitConfidence(Likely)
 		}
 		latest[instance] = r.at
 	}

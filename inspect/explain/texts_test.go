@@ -32,7 +32,7 @@ func allCases() [][]Observation {
 	for _, c := range epochCases() {
 		all = append(all, slices.Concat(c.seen...))
 	}
-	for _, c := range slices.Concat(progressCases(), checkCases(), staticCases(), lagSpreadCases()) {
+	for _, c := range slices.Concat(progressCases(), checkCases(), staticCases(), lagSpreadCases(), incidentCases()) {
 		all = append(all, c.seen)
 	}
 	for _, c := range loadCases() {

@@ -39,7 +39,7 @@ const (
 	// LiveReset: the group was paused to reset its offsets, as with groupctl's --live flag.
 	LiveReset Cause = "live-reset"
 	// Stalled: records are waiting in a partition, but the group's committed offset does not
-	// advance.
+	// advance, or keeps moving back over the same records.
 	Stalled Cause = "stalled"
 	// OpenTransaction: a partition is stalled because consumers cannot read past an open
 	// transaction.

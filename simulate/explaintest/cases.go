@@ -167,6 +167,18 @@ func classicCases() []Case {
 			cause: explain.Fine, says: "did not rebalance",
 		},
 		{
+			Name: "a static member that restarts repeatedly", setUp: threeStatic(kgo.SessionTimeout(15 * time.Second)),
+			provoke: func(ctx context.Context, g *Group) {
+				for range 4 {
+					xtime.Sleep(ctx, 5*time.Second)
+					started := g.started()
+					started[len(started)-1].Leave()
+					g.startStatic("c", kgo.SessionTimeout(15*time.Second))
+				}
+			},
+			cause: explain.LeavesRepeatedly, says: `"instance-c" restarts`,
+		},
+		{
 			Name: "a member whose protocols do not match", setUp: three(),
 			provoke: func(ctx context.Context, g *Group) {
 				xtime.Sleep(ctx, 3*time.Second)
