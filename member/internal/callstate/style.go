@@ -21,6 +21,14 @@ const (
 	Transacted                // those of package transact, which are stateful too
 )
 
+// OutsideHandler returns the style of the run's other calls, such as those of OnFailure.
+func (s Style) OutsideHandler() Style {
+	if s.AwaitsWork() {
+		return Stateful
+	}
+	return Batch
+}
+
 // MarksEachRecord reports whether a record is handled as soon as the function of Each has returned for it.
 func (s Style) MarksEachRecord() bool { return s == Each || s == ObservedEach }
 

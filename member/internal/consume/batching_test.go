@@ -132,11 +132,14 @@ func TestWrappedEachThatHidesItsErrorBlamesTheRightRecord(t *testing.T) {
 // Each does not get the context with the timeout, which allows for 333 records.
 func TestCallSizesShrinkIfTheWrappersOwnWorkTimesOut(t *testing.T) {
 	inWorld(t, 2000, func(t *testing.T, w *world) {
-		each := member.Each(func(context.Context, *kgo.Record) error {
+		each := member.Each(func(_ context.Context, r *kgo.Record) error {
 			time.Sleep(10 * time.Millisecond)
+			if r.Offset == 212 { // early in the first call that is too long
+				return member.Permanent(errDown)
+			}
 			return nil
 		})
-		m := w.Start(configure(member.Config{Attempts: 1}), func(ctx context.Context, records []*kgo.Record) error {
+		m := w.Start(configure(member.Config{Attempts: 1, DeadLetterTopic: "dead", OnFailure: member.DeadLetterPermanent}), func(ctx context.Context, records []*kgo.Record) error {
 			if err := each(ctx, records); err != nil {
 				return err
 			}
@@ -147,8 +150,8 @@ func TestCallSizesShrinkIfTheWrappersOwnWorkTimesOut(t *testing.T) {
 		})
 		m.WaitCommitted()
 		w.want(2000)
-		if got := len(eventsOf(m, member.EventHandlerFailed)); got > 1 {
-			t.Errorf("got %d failed calls, want at most 1", got)
+		if got := len(eventsOf(m, member.EventHandlerFailed)); got > 3 {
+			t.Errorf("got %d failed calls, want at most 3", got)
 		}
 	})
 }

@@ -20,7 +20,7 @@ func (c *fetchCounter) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, 
 	}
 }
 
-// For a second, "in" gets a record each millisecond, and "out" one in 37. Only the calls of "in" take time.
+// "in" gets a record each millisecond, and "out" one in 37. Only the calls of "in" take time.
 func TestPollsArePacedOnlyBySlowCalls(t *testing.T) {
 	for name, c := range map[string]struct {
 		topics  []string
@@ -29,7 +29,7 @@ func TestPollsArePacedOnlyBySlowCalls(t *testing.T) {
 		wait    time.Duration // of the records whose calls are fast
 	}{
 		"fast":          {topics: []string{"in"}, fetches: 1100},
-		"slow":          {topics: []string{"in"}, takes: 50 * time.Millisecond, fetches: 170},
+		"slow":          {topics: []string{"in"}, takes: 50 * time.Millisecond, fetches: 120},
 		"fast and slow": {topics: []string{"in", "out"}, takes: 50 * time.Millisecond, fetches: 300, wait: 10 * time.Millisecond},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -50,8 +50,10 @@ func TestPollsArePacedOnlyBySlowCalls(t *testing.T) {
 				}
 				defer producer.Close()
 				time.Sleep(5 * time.Second)
-				fetches.Store(0)
-				for i := range 1000 {
+				for i := range 1200 {
+					if i == 200 { // some calls have returned
+						fetches.Store(0)
+					}
 					producer.ProduceSync(t.Context(), &kgo.Record{Topic: "in"})
 					if i%37 == 0 {
 						producer.ProduceSync(t.Context(), &kgo.Record{Topic: "out"})

@@ -19,7 +19,8 @@
 //     halves the part itself, before it turns to another partition.
 //
 // The calls that follow a failure are written apart from the main queue, so that they cannot fail another
-// batch. They take turns with that queue, so that neither waits long for the other during a backoff.
+// batch. They take turns with that queue, so that neither waits long for the other during a backoff. The
+// writes of a backoff are single records, of one partition after another.
 //
 // # Goroutines
 //

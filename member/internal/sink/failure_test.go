@@ -154,7 +154,7 @@ func TestSinkBackoffStarvesNoPartition(t *testing.T) {
 			for i := range bad {
 				s.ProduceRecords(&kgo.Record{Topic: "in", Key: fmt.Append(nil, i)})
 			}
-			s.start(member.Config{Order: member.ByKey, Attempts: 1000}, member.SinkConfig{})
+			s.start(member.Config{Order: member.ByKey, Attempts: 1000, Concurrency: 100}, member.SinkConfig{MaxRecords: 10})
 			time.Sleep(time.Minute)
 			s.ProduceRecords(&kgo.Record{Topic: "in", Partition: 1})
 			time.Sleep(2 * time.Minute)
