@@ -2,6 +2,7 @@ package released
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
+	"github.com/groupkit/groupkit/member/transact"
 )
 
 func forward(m *member.Member) member.Handler {
@@ -63,5 +65,25 @@ func TestProduceInOnFailureMustSucceedBeforeASkip(t *testing.T) {
 		w.traffic(1, 8*time.Second)
 		time.Sleep(10 * time.Second)
 		w.want(outcome{committed: 7, saved: 6, forwarded: 1})
+	})
+}
+
+func TestProduceInOnFailureWorksUnderTransact(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(3)
+		var running *member.Member
+		cfg := member.Config{Group: "g", Topics: []string{"in"}, Client: []kgo.Opt{kgo.FetchIsolationLevel(kgo.ReadCommitted())}}
+		cfg.OnFailure = func(ctx context.Context, f member.Failure) member.Decision {
+			w.wantError(running.Produce(ctx, output(f.Records[0])), nil)
+			return member.Skip
+		}
+		w.kafka.StartFunc(cfg, func(ctx context.Context, m *member.Member) error {
+			running = m
+			return transact.Run(ctx, m, func(context.Context, *kgo.Record) ([]*kgo.Record, error) {
+				return nil, member.Permanent(errors.New("malformed"))
+			})
+		})
+		time.Sleep(15 * time.Second)
+		w.want(outcome{committed: 3, forwarded: 3})
 	})
 }

@@ -59,7 +59,6 @@ func TestSinkDeadLettersOnlyTheBadRecord(t *testing.T) {
 			return nil
 		}))
 		time.Sleep(10 * time.Second)
-		// The records before the bad one in its partition may be written again.
 		w.want(outcome{committed: 300, saved: 299, dead: []int{150}})
 		w.wantAtMost("writes", writes.get(), 30)
 	})
