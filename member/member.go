@@ -119,7 +119,9 @@ type Member struct {
 //     topics of a removed topic are still consumed.
 //   - If a topic is added back before its partitions were revoked, their handlers
 //     are canceled, and uncommitted records are redelivered.
-//   - A topic that does not exist yet is found within kgo.MetadataMaxAge.
+//   - A topic that does not exist yet is found within kgo.MetadataMaxAge. It
+//     starts at its first record, unless it is created within a second of the call.
+//   - Never add [Config.DeadLetterTopic]: a bad record would return forever.
 //   - With kgo.ConsumeRegex, the patterns alone decide the subscription.
 func (m *Member) Client() *kgo.Client { return m.client }
 

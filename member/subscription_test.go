@@ -130,6 +130,22 @@ func TestSubscriptionAdditionKeepsToTheStartOffset(t *testing.T) {
 	})
 }
 
+func TestSubscriptionAdditionOfAMissingTopicSkipsNothing(t *testing.T) {
+	subscriptionTest(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
+		cfg.Client = append(cfg.Client, kgo.ConsumeStartOffset(kgo.NewOffset().AtEnd()), kgo.MetadataMaxAge(10*time.Second))
+		m := kafka.Start(cfg, secondPerRecord)
+		wantSettledWith(t, m, 2)
+		m.Client().AddConsumeTopics("later")
+		time.Sleep(3 * time.Second)
+		kafka.CreateTopic("later", 1)
+		kafka.Produce("later", "first")
+		time.Sleep(time.Minute)
+		if got := len(m.Handled()); got != 1 {
+			t.Errorf("got %d records, want the one that followed the subscription", got)
+		}
+	})
+}
+
 func TestSubscriptionAdditionReportsMissingRetries(t *testing.T) {
 	subscriptionTest(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
 		var log strings.Builder

@@ -153,7 +153,7 @@ func (r *recovery) recreated(topic string) {
 	})
 }
 
-// resubscribe makes kgo forget a topic and consume it again. It waits until the partitions are revoked.
+// resubscribe makes kgo forget a topic and consume it again.
 func (r *recovery) resubscribe(topic string) {
 	client := r.fetcher.cfg.Client
 	if !slices.Contains(client.GetConsumeTopics(), topic) {

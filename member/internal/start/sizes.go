@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -25,7 +26,7 @@ const unknownSize = math.MaxInt32
 // initialSizes are the partition counts of the topics when the group first consumed them. Partitions that
 // are added later start at their first record, even if kgo.ConsumeStartOffset is the end. The commits of
 // partition 0 store the count for later members. Without such a commit, a member uses its own start, or
-// the first assignment of a topic that was added at run time.
+// the time at which it noticed a topic that was added at run time.
 type initialSizes struct {
 	channel  *channel.Channel
 	topics   []string
@@ -38,10 +39,21 @@ type initialSizes struct {
 	recreated map[string]bool
 }
 
-// Run records the current partition counts, if the member starts at the end. It retries until a broker
-// responds or ctx is canceled.
+// subscriptionInterval is how often Run looks for topics that were added at run time. kgo has no hook for that.
+const subscriptionInterval = time.Second
+
+// Run records the partition count of each topic that the member subscribes to, if it starts at the end, until
+// ctx is canceled. A count that was requested only at the assignment would skip the first records of a new topic.
 func (r *Resolver) Run(ctx context.Context) {
-	for attempt := 1; r.startsAtEnd() && !r.sizes.fetch(ctx) && xtime.Sleep(ctx, xsync.Backoff(attempt)); attempt++ {
+	failures := 0
+	for r.startsAtEnd() && ctx.Err() == nil {
+		if r.sizes.fetch(ctx, r.client.GetConsumeTopics()...) {
+			failures = 0
+			xtime.Sleep(ctx, subscriptionInterval)
+		} else {
+			failures++
+			xtime.Sleep(ctx, xsync.Backoff(failures))
+		}
 	}
 }
 
@@ -61,6 +73,8 @@ func (s *initialSizes) fetch(ctx context.Context, topics ...string) bool {
 	missing := slices.DeleteFunc(slices.Clone(topics), s.knowsLocked)
 	if s.counts == nil {
 		missing = append(missing, s.topics...)
+		slices.Sort(missing)
+		missing = slices.Compact(missing)
 	} else if len(missing) == 0 {
 		return true
 	}
