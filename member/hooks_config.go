@@ -152,6 +152,7 @@ type HooksConfig struct {
 	// Replan. The default is 10 s. It is also the pause between the end of one
 	// plan's moves and the rebalance for its postponed moves; see
 	// [assign.Plan.Postponed].
+	// If OnPlan sets that to a negative number, the leader triggers no further step.
 	ReplanInterval time.Duration
 
 	// PlanTimeout limits how long the leader takes to compute an assignment. It

@@ -104,7 +104,11 @@ func (r *Rebalance) unfinished() (FollowUp, bool) {
 	case r.convergence.continues(): // this also retries a failure, at the pace of the moves
 		return FollowUp{r.planner.cfg.MoveInterval, ReasonPostponed}, true
 	case r.failure != nil:
-		return FollowUp{r.retryDelay, "retrying the assignment after a fallback"}, true
+		delay := r.retryDelay
+		if r.convergence.fewest > 0 { // the retry makes moves too
+			delay = max(delay, r.planner.cfg.MoveInterval)
+		}
+		return FollowUp{delay, "retrying the assignment after a fallback"}, true
 	}
 	return FollowUp{}, false
 }
