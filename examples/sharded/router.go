@@ -36,7 +36,7 @@ func (rt *router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
 	for ctx.Err() == nil {
-		if body, ok := rt.forward(int32(partition), key); ok {
+		if body, ok := rt.forward(ctx, int32(partition), key); ok {
 			w.Write(body)
 			return
 		}
@@ -46,13 +46,18 @@ func (rt *router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	http.Error(w, "no member serves the key; try again later", http.StatusServiceUnavailable)
 }
 
-func (rt *router) forward(partition int32, key string) (body []byte, ok bool) {
+func (rt *router) forward(ctx context.Context, partition int32, key string) (body []byte, ok bool) {
 	address, known := rt.owners.Load(partition)
 	if !known {
 		return nil, false
 	}
+	target := fmt.Sprintf("http://%s/shards/%d?key=%s", address, partition, url.QueryEscape(key))
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, target, nil)
+	if err != nil {
+		return nil, false
+	}
 	client := http.Client{Timeout: attemptTimeout}
-	resp, err := client.Get(fmt.Sprintf("http://%s/shards/%d?key=%s", address, partition, url.QueryEscape(key)))
+	resp, err := client.Do(req)
 	if err != nil {
 		return nil, false
 	}

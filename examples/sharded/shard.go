@@ -49,12 +49,14 @@ type shard struct {
 func (s *shard) Start(ctx context.Context, _ member.FencingToken) (int64, error) {
 	starts, startErr := s.store.admin.ListStartOffsets(ctx, *topic)
 	ends, endErr := s.store.admin.ListEndOffsets(ctx, *topic)
-	if err := errors.Join(startErr, endErr, starts.Error(), ends.Error()); err != nil {
-		return 0, err
+	start, hasStart := starts.Lookup(*topic, s.partition)
+	end, hasEnd := ends.Lookup(*topic, s.partition)
+	if err := errors.Join(start.Err, end.Err); err != nil || !hasStart || !hasEnd { // other partitions may be offline
+		return 0, fmt.Errorf("cannot list the offsets: %w", errors.Join(err, startErr, endErr))
 	}
 	s.owned = ctx
-	s.next = starts[*topic][s.partition].Offset
-	s.loadedAt = ends[*topic][s.partition].Offset
+	s.next = start.Offset
+	s.loadedAt = end.Offset
 	s.store.shards.Store(fmt.Sprint(s.partition), s)
 	return s.next, nil
 }
