@@ -15,6 +15,7 @@ import (
 
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/internal/callstate"
+	"github.com/groupkit/groupkit/member/internal/retry"
 )
 
 // A Member is a running member that records its handler calls and events. Its
@@ -205,11 +206,19 @@ func (m *Member) WaitCommitted() {
 	}
 }
 
+// isAuxiliary reports whether the member has subscribed to a topic by itself, for retries or replays.
+func (m *Member) isAuxiliary(topic string) bool {
+	retries := retry.Config{Group: m.cfg.Group, Topics: m.cfg.Topics, Delays: m.cfg.RetryDelays, Suffix: m.cfg.RetrySuffix}
+	isListed := slices.Contains(m.cfg.Topics, topic)
+	return !isListed && (topic == m.cfg.ReplayTopic || retries.Lookup(topic) != nil)
+}
+
 // subscribed returns the member's topics, with patterns replaced by the topics that match them now.
 func (m *Member) subscribed() ([]string, error) {
 	client := m.Client()
 	if patterns, _ := client.OptValue(kgo.ConsumeRegex).(bool); !patterns {
-		return slices.Sorted(slices.Values(client.GetConsumeTopics())), nil
+		topics := slices.Sorted(slices.Values(client.GetConsumeTopics()))
+		return slices.DeleteFunc(topics, m.isAuxiliary), nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
