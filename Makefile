@@ -33,11 +33,11 @@ playground: ## build the `groupctl demo --web` page as a static site
 	cp cmd/groupctl/internal/web/wasm/*.js "$$(go env GOROOT)/lib/wasm/wasm_exec.js" $(PLAYGROUND)
 
 test: ## all unit tests, then the smoke test on a real Kafka; needs only Go and Docker
+	@rm -rf .cache/tests
 	@$(MAKE) --no-print-directory unit
 	@$(MAKE) --no-print-directory smoke
 
 extended: $(BIN)/gotestsum ## what CI runs after `make test`: the race detector, simulations and the other tests on a real Kafka
-	@rm -rf .cache/tests
 	@$(MAKE) --no-print-directory -j2 race simulate
 	@$(MAKE) --no-print-directory integration
 	@scripts/get-plugins.sh $(PLUGINS)

@@ -60,7 +60,8 @@ property() {
 }
 
 # context_host prints the address in the Docker CLI's current context, which Colima and OrbStack set.
-context_host() { DOCKER_HOST='' docker context inspect --format '{{.Endpoints.docker.Host}}' 2>/dev/null; }
+# A remote context may be a production host, so it needs DOCKER_HOST.
+context_host() { DOCKER_HOST='' docker context inspect --format '{{.Endpoints.docker.Host}}' 2>/dev/null | grep '^unix://'; }
 
 # find_engine sets ENGINE to the address of an engine that this script does not manage. For a
 # non-root user, that includes root's private engine.

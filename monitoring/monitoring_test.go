@@ -58,7 +58,7 @@ func promtool(t *testing.T, input []byte, args ...string) {
 	command.Stdin = bytes.NewReader(input)
 	out, err := command.CombinedOutput()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 3 {
-		t.Skipf("%s", out) // a machine without apt-get
+		t.Skipf("%s", out) // promtool is unavailable
 	}
 	if err != nil {
 		t.Errorf("promtool %s: %v\n%s", strings.Join(args, " "), err, out)

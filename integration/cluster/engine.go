@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,7 +34,8 @@ type engine struct {
 func connect(ctx context.Context) (*engine, error) {
 	// testcontainers reads this once, on first use. This package has its own reaper, because
 	// Ryuk's image cannot be pulled everywhere.
-	if err := os.Setenv("TESTCONTAINERS_RYUK_DISABLED", "true"); err != nil {
+	disabled := cmp.Or(os.Getenv("TESTCONTAINERS_RYUK_DISABLED"), "true")
+	if err := os.Setenv("TESTCONTAINERS_RYUK_DISABLED", disabled); err != nil {
 		return nil, fmt.Errorf("set TESTCONTAINERS_RYUK_DISABLED: %w", err)
 	}
 	// Its log lines for every container would bury the test output.

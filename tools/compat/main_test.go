@@ -34,6 +34,9 @@ func TestZHangs(t *testing.T) { time.Sleep(time.Hour) }
 
 // refactored returns a checkout that has changed a result and lost its internal packages since HEAD.
 func refactored(t *testing.T, skips string) config {
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip("needs git, which make compat reads releases with")
+	}
 	root := t.TempDir()
 	write := func(name, content string) {
 		if err := writeFile(filepath.Join(root, name), []byte(content), 0o644); err != nil {
