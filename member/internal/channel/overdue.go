@@ -16,6 +16,16 @@ import (
 // The coordinator treats that as a retry. The same applies to kgo's heartbeat, whose timeout of 10 s would
 // end a shorter session. A member that sends no heartbeats yet tests the coordinator with a handshake.
 
+const (
+	// waitsPerSession is how many first waits fit into a session timeout, so that a repeat can still keep the session.
+	waitsPerSession = 3
+	// maxDoublings limits how often the wait doubles.
+	maxDoublings = 8
+	// slowRoundTrips is how many round trips a slow coordinator gets in addition, for the other members'
+	// requests and for a new handshake.
+	slowRoundTrips = 4
+)
+
 // An awaitedRequest is kgo's latest JoinGroup, SyncGroup or heartbeat. The groupWatch's lock guards it.
 type awaitedRequest struct {
 	key     kmsg.Key
@@ -29,13 +39,12 @@ func (r *awaitedRequest) isInFlight() bool { return r.conn != nil }
 
 // minWait is the least time before the request is overdue. It doubles with each repeat.
 func (r *awaitedRequest) minWait(session time.Duration) time.Duration {
-	return (session / 3) << min(r.repeats, 8)
+	return (session / waitsPerSession) << min(r.repeats, maxDoublings)
 }
 
 // isOverdue reports whether the request is late, although the coordinator has completed a later round trip.
 func (r *awaitedRequest) isOverdue(other roundTrip, minWait time.Duration) bool {
-	// A slow coordinator needs time for the other members' requests, and for a new handshake.
-	allowed := minWait + 4*other.took
+	allowed := minWait + slowRoundTrips*other.took
 	isLate := time.Since(r.written) >= allowed
 	wasOvertaken := other.sent.Sub(r.written) >= min(allowed/2, minWait)
 	return isLate && wasOvertaken

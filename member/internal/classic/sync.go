@@ -111,8 +111,7 @@ func (g *Group) checkSubscribed(owned []assign.TopicPartitions) {
 	}
 	err := fmt.Errorf("the member was assigned %s[%d], but does not subscribe to that topic; fix the group leader's assignor, or give all members the same topics", owned[i].Topic, owned[i].Partitions[0])
 	g.events.Faults().Set(faults.Assignment, err)
-	_, s := g.attached()
-	g.events.Warn("the leader sent an invalid assignment", slog.String("group", s.Group), slog.Any("err", err))
+	g.events.Warn("the leader sent an invalid assignment", slog.Any("err", err))
 }
 
 // followLocked handles a rebalance that another member led. It reports whether this is a static member's

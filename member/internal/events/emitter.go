@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -47,19 +48,12 @@ type Emitter struct {
 // New returns an emitter in StateJoining.
 func New(cfg Config) *Emitter {
 	em := &Emitter{cfg: cfg, machine: machine{phase: StateJoining, serverSide: cfg.ConsumerProtocol}, settings: kgox.Settings{Group: cfg.Group}}
-	em.faults.Log = em.logFault
+	em.faults.Log = func(message string, err error) { em.Warn(message, slog.Any("err", err)) }
 	return em
 }
 
 // Faults returns the board for lasting failures, which logs to the emitter's logger.
 func (em *Emitter) Faults() *faults.Board { return &em.faults }
-
-func (em *Emitter) logFault(message string, err error) {
-	em.mu.Lock()
-	group := em.settings.Group
-	em.mu.Unlock()
-	em.Warn(message, slog.String("group", group), slog.Any("err", err))
-}
 
 // Attach makes later events name the client. identity returns its current member ID and generation.
 func (em *Emitter) Attach(s kgox.Settings, identity func() (member string, generation int32)) {
@@ -133,8 +127,15 @@ func (em *Emitter) noteOnEvent(err error) {
 	}
 }
 
-// Warn logs a warning that has no event.
+// Warn logs a warning that has no event. It adds the group, unless attrs has it.
 func (em *Emitter) Warn(message string, attrs ...slog.Attr) {
+	em.mu.Lock()
+	group := slog.String("group", em.settings.Group)
+	em.mu.Unlock()
+	// Before Attach, only the caller can know the group.
+	if !slices.ContainsFunc(attrs, func(a slog.Attr) bool { return a.Key == group.Key }) {
+		attrs = append([]slog.Attr{group}, attrs...)
+	}
 	em.cfg.Logger.LogAttrs(context.Background(), slog.LevelWarn, message, attrs...)
 }
 
