@@ -24,7 +24,8 @@ type coordinator struct {
 	failure  error     // of the last lookup
 	lookedUp time.Time // when it ended; zero while one is in flight
 
-	unreachable error // of the last attempt to send it a request
+	unreachable  error // of the last attempt to send it a request
+	heartbeatErr error // of the last such attempt with a heartbeat, which may fail while other requests succeed
 
 	pending      int       // requests that wait for it
 	pendingSince time.Time // since when there have been any
@@ -65,7 +66,7 @@ func (r Route) Send(ctx context.Context, req kmsg.Request) (Response, error) {
 	for tries := 1; ; tries++ {
 		resp, changed, err := r.try(ctx, req)
 		if ctx.Err() == nil {
-			c.update(func(co *coordinator) { co.unreachable = err })
+			c.noteAttempt(req, err)
 		}
 		refusal := coordinatorError(resp.Response)
 		switch code, responded := errors.AsType[*kerr.Error](err); {

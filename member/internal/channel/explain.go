@@ -1,6 +1,7 @@
 package channel
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -39,9 +40,18 @@ func (c *Channel) SeedIsController(ctx context.Context, err error) bool {
 	return serves(kmsg.Vote) && !serves(kmsg.Metadata)
 }
 
-// CoordinatorErr returns why the last attempt to reach the coordinator failed, or nil if it succeeded. Route.Send
-// returns that error only after its retries.
+func (c *Channel) noteAttempt(req kmsg.Request, err error) {
+	c.update(func(co *coordinator) {
+		co.unreachable = err
+		if req.Key() == kmsg.Heartbeat.Int16() {
+			co.heartbeatErr = err
+		}
+	})
+}
+
+// CoordinatorErr returns why the last request or heartbeat did not reach the coordinator, or nil if both did.
+// Route.Send returns that error only after its retries.
 func (c *Channel) CoordinatorErr() (err error) {
-	c.update(func(co *coordinator) { err = co.unreachable })
+	c.update(func(co *coordinator) { err = cmp.Or(co.unreachable, co.heartbeatErr) })
 	return err
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/memberbytes"
@@ -27,6 +28,7 @@ var errTokenUnconfirmed = errors.New("the coordinator does not confirm the group
 // request for the offsets, the token stays the generation.
 func (g *Group) issueToken(t *term, source lease.Classic, blocked func()) (retry func()) {
 	s := source.Settings
+	began := time.Now()
 	for timeout := s.Session / 3; t.Context().Err() == nil; {
 		ctx, cancel := context.WithTimeout(t.Context(), timeout)
 		commits, err := request.Commits(ctx, g.channel.Load(), nil)
@@ -41,7 +43,10 @@ func (g *Group) issueToken(t *term, source lease.Classic, blocked func()) (retry
 		if done {
 			break
 		}
-		g.events.Faults().Attempt(faults.FencingToken, "determine the fencing token, so the leader's term cannot begin", cmp.Or(err, errTokenUnconfirmed))
+		if t.Context().Err() != nil {
+			break
+		}
+		g.events.Faults().Attempt(faults.FencingToken, "determine the fencing token, so the leader's term cannot begin", began, cmp.Or(err, errTokenUnconfirmed))
 		xtime.Sleep(t.Context(), s.Heartbeat/10)
 	}
 	g.events.Faults().Set(faults.FencingToken, nil)

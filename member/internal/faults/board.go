@@ -68,24 +68,25 @@ func (b *Board) Recur(source Source, err error) {
 	b.faults[source] = fault{err: err, expires: expiry(gap), occurred: time.Now()}
 }
 
-// Attempt records the result of an attempt at something, such as "renew offsets".
-func (b *Board) Attempt(source Source, action string, err error) {
+// Attempt records the result of an attempt at something, such as "renew offsets". A failure counts from when the
+// attempt began, because it may have included retries.
+func (b *Board) Attempt(source Source, action string, began time.Time, err error) {
 	if err == nil {
 		b.Set(source, nil)
 		return
 	}
 	err = fmt.Errorf("cannot %s: %w", action, err)
-	if b.attemptFailed(source, err) {
+	if b.attemptFailed(source, began, err) {
 		b.log("a background request keeps failing", err)
 	}
 }
 
-func (b *Board) attemptFailed(source Source, err error) (mustLog bool) {
+func (b *Board) attemptFailed(source Source, began time.Time, err error) (mustLog bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	f := &b.faults[source]
 	if f.failingSince.IsZero() {
-		f.failingSince = time.Now()
+		f.failingSince = began
 	}
 	if time.Since(f.failingSince) < attemptGrace {
 		return false

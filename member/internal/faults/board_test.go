@@ -41,7 +41,7 @@ func TestAttemptReportsOnlyLastingFailures(t *testing.T) {
 			err  error
 			want bool
 		}{{errBroken, false}, {nil, false}, {errBroken, false}, {errBroken, true}, {errBroken, true}, {nil, false}} {
-			b.Attempt(StoredOffsets, "renew", step.err)
+			b.Attempt(StoredOffsets, "renew", time.Now(), step.err)
 			wantFaultAfter(t, b, attemptGrace, step.want)
 		}
 		if logged != 1 {

@@ -48,11 +48,12 @@ func (w *Writer) maintainTopics(ctx context.Context) {
 	attempt := 0
 	for {
 		listed = listed || w.consumeFormerTopics(ctx)
+		began := time.Now()
 		found, err := w.checkTopics(ctx, &last)
 		if ctx.Err() != nil {
 			return
 		}
-		w.events.Faults().Attempt(faults.RetryTopicCheck, "check or create the retry topics", err)
+		w.events.Faults().Attempt(faults.RetryTopicCheck, "check or create the retry topics", began, err)
 		if err == nil {
 			w.setProblems(found.problems)
 		}

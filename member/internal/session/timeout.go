@@ -68,8 +68,9 @@ func (s *Session) followBrokerTimeout(ctx context.Context) {
 // readOncePermitted is readBrokerTimeout, but repeats a denied request rarely, and reports only the first denial.
 func (s *Session) readOncePermitted(ctx context.Context) error {
 	for denials := 1; ; denials++ {
+		began := time.Now()
 		err := s.readBrokerTimeout(ctx)
-		s.noteRead(err)
+		s.noteRead(began, err)
 		if !request.IsDenied(err) {
 			return err
 		}
@@ -84,11 +85,11 @@ func (s *Session) readOncePermitted(ctx context.Context) error {
 }
 
 // noteRead reports a request that keeps failing. Neither the permission nor the config is required.
-func (s *Session) noteRead(err error) {
+func (s *Session) noteRead(began time.Time, err error) {
 	if request.IsDenied(err) || errors.Is(err, errNotReturned) {
 		err = nil
 	}
-	s.cfg.Events.Faults().Attempt(faults.SessionTimeout, "read the group's session timeout", err)
+	s.cfg.Events.Faults().Attempt(faults.SessionTimeout, "read the group's session timeout", began, err)
 }
 
 func (s *Session) noteUnreadable(err error, delay time.Duration) {
