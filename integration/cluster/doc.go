@@ -54,7 +54,8 @@
 // signal or go test's -timeout, its reaper removes the cluster. The reaper is a second process of
 // the same program, and exits at most 45 s after the first.
 //
-// The package turns off testcontainers' own reaper, Ryuk, for the whole process.
+// The package turns off testcontainers' own reaper, Ryuk, for the whole process, unless
+// TESTCONTAINERS_RYUK_DISABLED is set.
 //
 // If the reaper is killed too, the next run cleans up. Labels identify the owning process by PID,
 // start time, boot and machine, so the resources of a live process are never removed.
