@@ -10,7 +10,7 @@ PLUGINS := plugin/otel plugin/prom
 # Modules whose code is checked.
 MODULES := . examples/stateful integration integration/browser simulate bench tools $(PLUGINS)
 
-.PHONY: help demo kafka playground test unit smoke extended race simulate compare compare-balance compat fuzz mutate integration full predict soak release-snapshot lint vet-platforms vulncheck bench bench-deploy bench-skew bench-inspect bench-transact cost
+.PHONY: help demo kafka playground test unit smoke extended race simulate compare compare-balance compat fuzz mutate integration full predict soak release-snapshot lint vet-platforms vulncheck bench bench-deploy bench-failure bench-skew bench-inspect bench-transact cost
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | expand -t 14
@@ -197,6 +197,9 @@ bench-deploy: ## deploy downtime compared with kgo, Java and sarama, and with st
 	scripts/debian-packages.sh mvn=maven 'javac=openjdk-17-jdk-headless|openjdk-21-jdk-headless'
 	go -C integration build -o $(BIN)/deploy ./deploy
 	cd integration && ./engine.sh run -- $(BIN)/deploy -setups '$(SETUPS)' -repeat '$(REPEAT)'
+
+bench-failure: ## the writes that bad rows and an outage cost a Sink, a batch handler and a kgo loop, in virtual time
+	GROUPKIT_FULL=1 go test $(TAGS) -cpu 1 -count=1 -v -run TestFailureCost ./member/released
 
 # Flags of integration/skew, such as "-loads hot -length 3m -settle 1m". Only the default run replaces the chart.
 SKEW ?= -chart $(CURDIR)/docs/images/skew.svg
