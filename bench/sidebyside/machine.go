@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"os/exec"
 	"runtime"
 	"runtime/debug"
 	"strings"
@@ -54,4 +55,15 @@ func thisMachine() (machine, error) {
 		}
 	}
 	return m, nil
+}
+
+const unknownCommit = "unknown"
+
+// headCommit returns the abbreviated hash of HEAD. It calls git, because `go run` does not stamp the revision.
+func headCommit() string {
+	hash, err := exec.Command("git", "-C", oracle.Root(), "rev-parse", "--short=8", "HEAD").Output()
+	if err != nil {
+		return unknownCommit
+	}
+	return strings.TrimSpace(string(hash))
 }

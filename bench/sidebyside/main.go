@@ -3,6 +3,23 @@
 //
 // Each assignor runs in its own process, which isolates garbage collection and allows a slow
 // assignor to be killed.
+//
+// # Method
+//
+// Times cover only the assignment, from the assignor's native input in memory to its native output.
+// For kgo, sarama and Java this includes decoding owned partitions from the members' user data.
+// Except for the first call, times are the median of 15 runs after one warm-up. In Java they are the
+// median of seven, after 15 warm-ups from scratch and three in each later step. Slow assignors get
+// ten seconds per step.
+//
+// "One leaves" and "one joins" start from the assignor's own initial assignment. In "ten restart", the
+// members rejoin with new IDs. Assignors that ignore weights run only from scratch in the weighted
+// scenarios. Topics have 3 replicas in 3 racks, and members are in those racks.
+//
+// For cooperative assignors, quality is measured on the final assignment and time on the first
+// rebalance. "Max load over bound" divides Stats.MaxLoad by Stats.LowerBound. From the same start,
+// "counts only" moves as many partitions as kgo sticky, including with mixed subscriptions; a test
+// checks this.
 package main
 
 import (
@@ -29,6 +46,7 @@ import (
 // results holds all measurements. It is saved so that the report can be regenerated without a run.
 type results struct {
 	Command  string
+	Commits  []string // more than one only if partial runs measured different commits
 	Machine  machine
 	CutOff   time.Duration
 	Quick    bool
@@ -146,6 +164,11 @@ func run(quick bool, only part, limit, cutOff time.Duration, images string) erro
 		seen.Measured = slices.DeleteFunc(slices.Clone(before.Measured), again)
 		seen.Scaling = slices.DeleteFunc(before.Scaling, func(m measurement) bool { return has(m.Peer, growth) })
 		seen.Loads = before.Loads
+		seen.Commits = before.Commits
+	}
+	commit := headCommit()
+	if !slices.Contains(seen.Commits, commit) {
+		seen.Commits = append(seen.Commits, commit)
 	}
 	seen.Loads = append(seen.Loads, here.Load)
 	seen.Scaling = append(seen.Scaling, scaling(ctx, quick, has, l)...)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -45,8 +46,9 @@ func writeResults(seen results, images string) error {
 
 func writeReport(w io.Writer, seen results) {
 	m := seen.Machine
-	fmt.Fprintf(w, "`%s` on %s: %d cores (%s), %s, %s; %s; franz-go %s, sarama %s, kafka-clients %s.\n",
-		seen.Command, m.Date, m.Cores, m.CPU, m.System, m.Go, m.Java, m.Kgo, m.Sarama, kafkaVersion)
+	commits := cmp.Or(strings.Join(seen.Commits, " and "), unknownCommit)
+	fmt.Fprintf(w, "`%s` at commit %s, on %s: %d cores (%s), %s, %s; %s; franz-go %s, sarama %s, kafka-clients %s.\n",
+		seen.Command, commits, m.Date, m.Cores, m.CPU, m.System, m.Go, m.Java, m.Kgo, m.Sarama, kafkaVersion)
 	if ratio := noise(seen); ratio > 0 {
 		fmt.Fprintf(w, "In the median measurement, the slowest warm run took %.2f times as long as the fastest.\n", ratio)
 	}

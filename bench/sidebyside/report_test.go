@@ -41,6 +41,16 @@ func TestReportExplainsMissingResults(t *testing.T) {
 	}
 }
 
+func TestReportStatesCommitAndHardwareOnce(t *testing.T) {
+	var report bytes.Buffer
+	writeReport(&report, results{Commits: []string{"0123abcd"}, Machine: machine{CPU: "Test CPU"}})
+	for _, fact := range []string{"0123abcd", "Test CPU"} {
+		if got := strings.Count(report.String(), fact); got != 1 {
+			t.Errorf("got %q %d times in the report, want once", fact, got)
+		}
+	}
+}
+
 func TestScenariosAreDeterministic(t *testing.T) {
 	for _, s := range scenarios(true) {
 		one, other := s.group(), s.group()
