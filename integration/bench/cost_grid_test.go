@@ -116,6 +116,10 @@ func (c gridCell) sides() []gridSide {
 // gridCells, and prints a Markdown table of medians. Every run is a new consumer group in a child
 // process, so that CPU time and heap are the consumer's alone; this process produces.
 //
+// The consumers take turns, and each is measured for gridWindow after a warm-up. The peers use the Member's
+// fetch settings, and all consumers commit every second. Backlogs with the handler free or each add a poll
+// loop with kgo's defaults. The peer of a sink is a loop that fills the next batch during a write.
+//
 // It fails if a side loses, duplicates or reorders records. A missed target is only marked, because
 // it depends on the machine.
 func BenchmarkGrid(b *testing.B) {

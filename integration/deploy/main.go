@@ -6,6 +6,22 @@
 //
 // `make bench-deploy` runs it, and it prints the tables of docs/reference/benchmarks.md. simulate/deploy_test.go
 // measures the same in virtual time, for CI.
+//
+// # Method
+//
+// A group has 10 member processes and 100 partitions, on a cluster of three brokers. Each partition receives a
+// record every 200 ms, and a record takes 1 ms to handle. All classic groups use cooperative-sticky assignment.
+// There are three disruptions:
+//
+//   - deploy: every 8 to 12.5 s a member gets SIGTERM, and is replaced 2 s after it exits.
+//   - crash: a member gets SIGKILL, and is replaced 2 s later.
+//   - coordinator: the coordinator's broker, which hosts none of the topic's partitions, is killed.
+//     broker.session.timeout.ms is 5 s.
+//
+// Some setups run three at a time (see trials), which adds about 0.1 s to their waits.
+//
+// Single runs vary, and -repeat measures five. For example, in a coordinator failure, a classic kgo member drops
+// its partitions if it dials the dead broker twice in a row. That is a matter of chance, which tuning does not change.
 package main
 
 import (

@@ -6,6 +6,10 @@
 //
 // All groups run side by side, and the groups of one load read the same topic. Handlers sleep, and each
 // member handles one record at a time. `make bench-skew` runs it. It prints Markdown tables.
+//
+// A record takes 200 ms on average. Records arrive in a burst once a second, so some wait almost a second even
+// when no member is overloaded. The hot load equals 6.56 members. loads.go describes the distributions of rates
+// and handler times, and setups.go the configuration of each client.
 package main
 
 import (
