@@ -115,6 +115,29 @@ func TestKeepEndsBeforeTheCoordinatorCanEvictTheMember(t *testing.T) {
 	}
 }
 
+// A heartbeat that crosses a JoinGroup response is rejected. If it was also delayed, the next regular one is too late.
+func TestKeepRepeatsALateRejectedHeartbeatBeforeTheLeaseExpires(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		settings := kgox.Settings{Session: 6 * time.Second, Rebalance: time.Minute, Heartbeat: 2 * time.Second}
+		heartbeats := 0
+		err := Keep(ctx, New(settings, time.Now()), settings, func(ctx context.Context) (time.Time, error) {
+			sent := time.Now()
+			heartbeats++
+			if heartbeats == 1 {
+				xtime.Sleep(ctx, 1800*time.Millisecond)
+				return sent, kerr.IllegalGeneration
+			}
+			xtime.Sleep(ctx, 300*time.Millisecond)
+			return sent, nil
+		})
+		if !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("got %v after %d heartbeats, want the lease to last", err, heartbeats)
+		}
+	})
+}
+
 func TestKeepSendsNoHeartbeatForAnExpiredLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New(tenSeconds, time.Now().Add(-time.Hour))
