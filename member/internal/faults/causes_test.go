@@ -55,6 +55,16 @@ func TestDefaultLogIsEmptyDuringADeploy(t *testing.T) {
 			s.cfg.GroupProtocol = member.ConsumerProtocol
 			return startMember(s)
 		},
+		"ByKey is ahead of a hot key": func(s *scene) func() {
+			s.cfg.Order = member.ByKey
+			s.cfg.OrderKey = func(r *kgo.Record) []byte { return r.Value }
+			s.Produce("t", slices.Repeat([]string{"hot"}, 200)...)
+			s.handleWith(func(context.Context, []*kgo.Record) error {
+				time.Sleep(time.Second)
+				return nil
+			})
+			return startMember(s)
+		},
 		"Run is canceled during a call": func(s *scene) func() {
 			s.cfg.DrainTimeout = time.Second
 			s.run = func(ctx context.Context, m *member.Member) error {
@@ -120,7 +130,11 @@ func TestDeadLetterTopicWithoutOnFailureIsNamed(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.wantLogged("OnFailure.*DeadLetterPermanent")
-		err = m.RunUntil(t.Context(), func(context.Context, []*kgo.Record) error { return member.Permanent(s.fail()) })
+		cause := member.Permanent(s.fail())
+		err = m.RunUntil(t.Context(), func(context.Context, []*kgo.Record) error { return cause })
+		if failure, ok := errors.AsType[*member.Failure](err); !ok || failure.Err != cause {
+			t.Errorf("got %v, want a Failure whose Err is exactly the handler's error", err)
+		}
 		if !errors.Is(err, member.ErrPermanent) || !strings.Contains(err.Error(), "OnFailure") {
 			t.Errorf("got %v, want the handler's error, with advice about OnFailure", err)
 		}
