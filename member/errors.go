@@ -135,7 +135,7 @@ var ErrDeadLetter = retry.ErrDeadLetter
 type PanicError struct {
 	In    string // the function that panicked, such as "OnPlan", "Backoff", "the assignor" or "the handler"
 	Value any    // the value passed to panic
-	Stack []byte
+	Stack []byte // nil for a repeated panic of OrderKey that was not logged
 }
 
 // Error describes the panic without the stack trace, which is meant for logs.

@@ -170,6 +170,10 @@ type HooksConfig struct {
 	// If neither Logger nor OnEvent is set, warnings and errors go to
 	// [slog.Default], and a cause that repeats is logged at most once a minute. With
 	// only OnEvent, nothing is logged. For silence, use slog.New(slog.DiscardHandler).
+	//
+	// Some failures have no event, such as a callback that hangs or a fencing token
+	// that cannot be determined. Hooks and elections report them only in the log, so
+	// set Logger together with OnEvent.
 	Logger *slog.Logger
 }
 

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"runtime/debug"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -40,15 +41,16 @@ func (cfg *Config) orderKey(board *faults.Board) func(*kgo.Record) ([]byte, bool
 			if p == nil {
 				return
 			}
-			err := panicked("OrderKey", p)
-			board.Recur(faults.OrderKey, err)
+			err := &PanicError{In: "OrderKey", Value: p}
 			mu.Lock()
 			allowed := logged.Allow(err)
 			mu.Unlock()
 			if allowed {
+				err.Stack = debug.Stack() // too slow for every record
 				logger := cfg.Logger.With("topic", topic, "partition", partition, "offset", offset)
 				logPanic(logger, cfg.Group, "OrderKey failed; handling the record alone", err)
 			}
+			board.Recur(faults.OrderKey, err)
 		}()
 		return cfg.OrderKey(record), true
 	}

@@ -65,7 +65,11 @@ func (b *Board) Recur(source Source, err error) {
 	if gap > maxGap {
 		gap = 0
 	}
-	b.faults[source] = fault{err: err, expires: expiry(gap), occurred: time.Now()}
+	expires := expiry(gap)
+	if earlier := b.faults[source].expires; earlier.After(expires) { // failures may come in bursts
+		expires = earlier
+	}
+	b.faults[source] = fault{err: err, expires: expires, occurred: time.Now()}
 }
 
 // Attempt records the result of an attempt at something, such as "renew offsets". A failure counts from when the

@@ -25,6 +25,7 @@ func TestRecurBridgesTheGapsBetweenFailures(t *testing.T) {
 		wantFaultAfter(t, b, 59*time.Second, true)
 		wantFaultAfter(t, b, 61*time.Second, false)
 		b.Recur(Monitor, errBroken)
+		b.Recur(Monitor, errBroken) // a burst does not shorten the time
 		wantFaultAfter(t, b, 3*time.Minute, true)
 		wantFaultAfter(t, b, time.Minute, false)
 		time.Sleep(time.Hour)
