@@ -64,11 +64,12 @@ groups:
           summary: The Lead function of group {{ $labels.group }} keeps failing. The leader's log or Health().Err gives the cause.
 
       # Any other lasting failure. Averaged, because the gauge is 0 while a record is being retried.
+      # It waits longer than the specific alerts, so that one failure opens one ticket.
       - alert: MemberDegraded
         expr: >-
           avg_over_time(groupkit_degraded[5m]) > 0.5
-          unless on (group) ALERTS{alertname=~"MemberAssignorFailing|MemberLoadUnknown|MemberLeadFailing"}
-        for: 5m
+          unless on (group) ALERTS{alertstate="firing", alertname=~"MemberAssignorFailing|MemberLoadUnknown|MemberLeadFailing"}
+        for: 12m
         labels:
           severity: ticket
         annotations:
