@@ -12,6 +12,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/problem"
+	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
 // ShareKey returns the key that Kafka hashes to find the coordinator of a share partition:
@@ -72,7 +73,7 @@ func (in *Inspector) shareCoordinators(ctx context.Context, given []string) (Ans
 			return failed.fail(*problem)
 		}
 		keys = append(keys, key)
-		if rpc.IsValidTopic(key.topic) {
+		if memberbytes.IsValidTopic(key.topic) {
 			names[key.topic] = true
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/problem"
+	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/shell"
 )
 
@@ -263,7 +264,7 @@ func (t *Topic) findReaders(ctx context.Context, answer *inspect.Answer[*Replay]
 			p := rpc.TopicProblem(topic, found.Err)
 			if p.Code == inspect.CodeTopicNotFound && !plan.request.ToOrigin {
 				p.Message = fmt.Sprintf("the replay topic %q does not exist; create it, and set it as ReplayTopic of the group's members or subscribe other clients to it; or use --to-origin to send records to their origin topics", topic)
-				if !rpc.IsValidTopic(topic) {
+				if !memberbytes.IsValidTopic(topic) {
 					p.Message = fmt.Sprintf("the replay topic %q is not a valid topic name; choose another with --replay-topic, or use --to-origin", topic)
 				}
 			}

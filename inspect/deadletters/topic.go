@@ -15,6 +15,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/internal/exchange"
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/problem"
+	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
 // Topic is a dead-letter topic, read through a client that the caller owns. It is safe for
@@ -73,7 +74,7 @@ func find[T any](ctx context.Context, t *Topic, filter *Filter, answer *inspect.
 		return nil, p
 	}
 	cluster := rpc.New(t.client)
-	if !rpc.IsValidTopic(t.name) {
+	if !memberbytes.IsValidTopic(t.name) {
 		return fail(inspect.Problem{Code: inspect.CodeInvalidName, Target: t.name, Message: fmt.Sprintf("invalid topic name %q; check the name", t.name)})
 	}
 	metadata, err := cluster.Metadata(ctx, []string{t.name})

@@ -16,6 +16,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/inspect/watch"
+	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/xtime"
 )
 
@@ -201,7 +202,7 @@ func (l *lagPoll) readEnds(ctx context.Context, known layout) highWatermarks {
 	var wanted []rpc.PartitionID
 	for _, offsets := range l.committed {
 		for p := range offsets {
-			if rpc.IsValidTopic(p.Topic) {
+			if memberbytes.IsValidTopic(p.Topic) {
 				wanted = append(wanted, p)
 			}
 		}
@@ -257,7 +258,7 @@ func (l *lagPoll) report(ctx context.Context, at time.Time, ends highWatermarks)
 // leadersOf groups partitions by leader. It avoids the client's own metadata request, which could
 // recreate a deleted topic.
 func (l *lagPoll) leadersOf(ctx context.Context, known layout, partitions []rpc.PartitionID) map[int32][]rpc.PartitionID {
-	names := slices.DeleteFunc(wire.SortedKeys(l.topics), func(name string) bool { return !rpc.IsValidTopic(name) })
+	names := slices.DeleteFunc(wire.SortedKeys(l.topics), func(name string) bool { return !memberbytes.IsValidTopic(name) })
 	if len(names) == 0 {
 		return nil
 	}

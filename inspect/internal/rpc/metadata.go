@@ -12,6 +12,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/inspect/watch"
+	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
 // OffsetsTopicName is the topic in which coordinators store groups.
@@ -107,7 +108,7 @@ func (cluster *Cluster) Leaders(ctx context.Context, names []string, ids map[[16
 	for _, name := range names {
 		switch {
 		case found.ByName[name] != nil:
-		case !IsValidTopic(name):
+		case !memberbytes.IsValidTopic(name):
 			// Members can subscribe to any string. Do not send invalid names to brokers.
 			found.ByName[name] = &TopicLeaders{Err: kerr.UnknownTopicOrPartition}
 		default:
@@ -159,19 +160,6 @@ func (f *LeaderLookup) Add(resp *kmsg.MetadataResponse) {
 		f.ByName[name] = topic
 		f.Names[t.TopicID] = name
 	}
-}
-
-// IsValidTopic reports whether name is a valid topic name (org.apache.kafka.common.internals.Topic).
-func IsValidTopic(name string) bool {
-	if name == "" || name == "." || name == ".." || len(name) > 249 {
-		return false
-	}
-	return !strings.ContainsFunc(name, func(c rune) bool {
-		isLower := 'a' <= c && c <= 'z'
-		isUpper := 'A' <= c && c <= 'Z'
-		isDigit := '0' <= c && c <= '9'
-		return !isLower && !isUpper && !isDigit && c != '.' && c != '_' && c != '-'
-	})
 }
 
 // maxTopicIDs bounds one lookup by ID, because the IDs come from untrusted records.

@@ -136,7 +136,9 @@ func (r *Reader) cleaned(topics []string) []string {
 	}
 	clean := slices.Clone(topics)
 	slices.Sort(clean)
-	clean = slices.Clip(slices.DeleteFunc(slices.Compact(clean), isInvalidTopic))
+	// A Metadata request or a plan with an invalid name could fail the rebalance for all members.
+	isInvalid := func(name string) bool { return !memberbytes.IsValidTopic(name) }
+	clean = slices.Clip(slices.DeleteFunc(slices.Compact(clean), isInvalid))
 	if same {
 		r.clean = clean
 	}

@@ -2,7 +2,6 @@ package groupmeta
 
 import (
 	"encoding/binary"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -93,19 +92,4 @@ func (r *Reader) Note() memberbytes.JoinNote { return r.note }
 // requests. Plain hooks, other clients and older versions do not say so.
 func IsGroupkitMember(subscription []byte) bool {
 	return memberbytes.ReadPauseNote(subscription).Able != 0
-}
-
-// isInvalidTopic applies the rules of org.apache.kafka.common.internals.Topic. A Metadata request or a
-// plan with an invalid name could fail the rebalance for all members.
-func isInvalidTopic(name string) bool {
-	if name == "" || name == "." || name == ".." || len(name) > 249 {
-		return true
-	}
-	return strings.ContainsFunc(name, func(c rune) bool {
-		lower := 'a' <= c && c <= 'z'
-		upper := 'A' <= c && c <= 'Z'
-		digit := '0' <= c && c <= '9'
-		allowed := lower || upper || digit || c == '.' || c == '_' || c == '-'
-		return !allowed
-	})
 }
