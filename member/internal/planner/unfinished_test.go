@@ -229,6 +229,7 @@ func TestPostponedMovesAfterOnPlan(t *testing.T) {
 	}{
 		"inherited": {assign.Plan{}, convergence{fewest: 7, split: true}},
 		"replaced":  {assign.Plan{Postponed: 2}, convergence{fewest: 2}},
+		"opted out": {assign.Plan{Postponed: -1}, convergence{}},
 	} {
 		l := newLeader(t, Config{OnPlan: func(_ context.Context, p Proposal) (assign.Plan, error) {
 			c.returned.Assignment = p.Proposed.Assignment
@@ -241,5 +242,20 @@ func TestPostponedMovesAfterOnPlan(t *testing.T) {
 		if got := l.adopted.convergence; got != c.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
 		}
+	}
+}
+
+func TestPostponedMovesPaceTheRetryOfAFailure(t *testing.T) {
+	l := newLeader(t, Config{MoveInterval: time.Hour, Weights: func(context.Context, []assign.Topic) (map[string][]float64, error) {
+		return nil, errUnavailable
+	}})
+	l.protocol = cooperative(assign.New("swapping", func(g assign.Group) (assign.Plan, error) {
+		owned := g.Ownership()
+		return assign.Plan{Assignment: assign.Assignment{"me": owned["you"], "you": owned["me"]}, Postponed: 1}, nil
+	}))
+	owned := owners{"me": {0}, "you": {1}}
+	for range maxFutileSteps + 2 { // until only the failure causes rebalances
+		owned = l.step(owned)
+		l.wantFollowUpsAfter(time.Hour)
 	}
 }
