@@ -155,7 +155,8 @@ func newDemand(r report, rate, rateVariance, cost, most float64) demand {
 		least := d.weight - excessCertainty*math.Sqrt(d.variance)
 		d.excess = least / most
 		if !r.keyed && r.limit == memberbytes.NoLimit { // then a slow owner keeps it
-			d.excess = least / cost * r.cost
+			leastRate := least / cost
+			d.excess = leastRate * r.cost // at that owner's speed
 		}
 	}
 	if d.weight > most {

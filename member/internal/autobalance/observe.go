@@ -222,8 +222,8 @@ func (p *partition) addReport(now, elapsed float64, note memberbytes.Load, write
 	if now < p.since+converging {
 		p.settled = memberSeconds
 	}
-	weight := 1 - math.Exp(-elapsed/settling)
-	p.settled += (memberSeconds - p.settled) * weight
+	smoothing := 1 - math.Exp(-elapsed/settling)
+	p.settled += (memberSeconds - p.settled) * smoothing
 	switch {
 	case p.link == nil:
 	case now < p.link.at+linkLearning:
