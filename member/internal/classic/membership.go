@@ -102,6 +102,10 @@ func (g *Group) Explain(err error) error {
 	if errors.Is(err, kerr.InconsistentGroupProtocol) {
 		return g.explainProtocols(err)
 	}
+	if errors.Is(err, kerr.InvalidSessionTimeout) {
+		_, s := g.attached()
+		return fmt.Errorf("the brokers rejected the kgo.SessionTimeout of %s: %w", s.Session, err)
+	}
 	g.mu.Lock()
 	r := g.leading
 	g.mu.Unlock()

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member"
@@ -141,6 +142,34 @@ func TestDeadLetterTopicWithoutOnFailureIsNamed(t *testing.T) {
 	})
 }
 
+func TestMissingTopicAmongOthersIsNamed(t *testing.T) {
+	for _, protocol := range []member.GroupProtocol{member.ClassicProtocol, member.ConsumerProtocol} {
+		inScene(t, byError, func(t *testing.T, s *scene) {
+			s.cfg.GroupProtocol = protocol
+			s.cfg.Topics = []string{"t", "late"}
+			s.cfg.ReplayTopic = "never-replayed"
+			s.cfg.Client = append(s.cfg.Client, kgo.MetadataMaxAge(30*time.Second))
+			m, _ := s.startMember()
+			time.Sleep(15 * time.Second)
+			s.wantHealth(m, `"late" does not exist`)
+			s.wantLogged("late.*does not exist")
+			if h := m.Health(); !h.Ready() {
+				t.Errorf("got Health %q, want it ready", h)
+			}
+			s.CreateTopic("late", 1)
+			s.pass(time.Minute)
+			s.wantHealthy(m)
+
+			m.Client().AddConsumeTopics("typo")
+			s.pass(20 * time.Second)
+			s.wantHealth(m, `"typo" does not exist`)
+			m.Client().PurgeTopicsFromConsuming("typo")
+			s.pass(10 * time.Second)
+			s.wantHealthy(m)
+		})
+	}
+}
+
 func TestUnsubscribedTopicShowsInHealth(t *testing.T) {
 	inScene(t, byError, func(t *testing.T, s *scene) {
 		s.CreateTopic("other", 1)
@@ -229,6 +258,13 @@ func TestJoinFailureLeadsWithTheLikeliestCause(t *testing.T) {
 				}
 				return kgox.DialerOf(reachable)(ctx, network, s.Fake().ListenAddrs()[0])
 			})}
+		},
+		"does not expect SASL": func(s *scene) {
+			s.cfg.Client = append(s.cfg.Client, kgo.SASL(plain.Auth{User: "user", Pass: "secret"}.AsMechanism()))
+			respondWith(s, func(resp *kmsg.SASLHandshakeResponse) { resp.ErrorCode = kerr.IllegalSaslState.Code })
+		},
+		"kgo.SessionTimeout of 45s": func(s *scene) {
+			respondWith(s, func(resp *kmsg.JoinGroupResponse) { resp.ErrorCode = kerr.InvalidSessionTimeout.Code })
 		},
 		"belongs to a share group": func(s *scene) {
 			respondWith(s, func(resp *kmsg.JoinGroupResponse) { resp.ErrorCode = kerr.InconsistentGroupProtocol.Code })

@@ -6,6 +6,7 @@ type Source int
 // The sources.
 const (
 	Assignment Source = iota
+	MissingTopics
 	Lead
 	FencingToken
 	OnEvent

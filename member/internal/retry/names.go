@@ -83,7 +83,7 @@ func (c *Config) Delay(topic string) time.Duration {
 
 // hasRetries reports whether a subscribed topic has retry topics.
 func (c *Config) hasRetries(topic string) bool {
-	return topic != c.ReplayTopic && c.Lookup(topic) == nil
+	return !c.IsAuxiliary(topic)
 }
 
 // all returns the retry topics of all subscribed topics.
@@ -157,4 +157,9 @@ func (c *Config) Next(r *kgo.Record) (Topic, bool) {
 		return c.topic(r.Topic, c.Delays[n]), true
 	}
 	return Topic{}, false
+}
+
+// IsAuxiliary reports whether name is a retry topic or the replay topic.
+func (c *Config) IsAuxiliary(name string) bool {
+	return name == c.ReplayTopic || c.Lookup(name) != nil
 }

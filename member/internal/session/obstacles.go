@@ -94,6 +94,9 @@ func (s *Session) CheckTopics(ctx context.Context, topics ...string) error {
 	if s.cfg.Channel.SeedIsController(ctx, err) {
 		return errors.New("a seed broker is a KRaft controller's listener, which does not serve clients; pass a broker's port to kgo.SeedBrokers")
 	}
+	if errors.Is(err, kerr.IllegalSaslState) {
+		return fmt.Errorf("the broker's listener does not expect SASL; remove kgo.SASL from Config.Client, or use the SASL port: %w", err)
+	}
 	if err != nil {
 		if dialErr := s.dialErr.Load(); dialErr != nil {
 			err = *dialErr // more useful than the timeout of the retries
