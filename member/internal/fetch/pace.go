@@ -14,7 +14,7 @@ const (
 	maxPause = 10 * time.Millisecond
 	// minPause is the shortest pause that is worth a timer.
 	minPause = time.Millisecond
-	// unpacedAfterAdd is how long there is no pause after an assignment, so that a handover is not delayed.
+	// unpacedAfterAdd is how long a new partition without records prevents a pause, which would delay its handover.
 	unpacedAfterAdd = time.Second
 )
 
