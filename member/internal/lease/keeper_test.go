@@ -115,7 +115,7 @@ func TestKeepEndsBeforeTheCoordinatorCanEvictTheMember(t *testing.T) {
 	}
 }
 
-// A heartbeat that crosses a JoinGroup response is rejected. If it was also delayed, the next regular one is too late.
+// A heartbeat that crosses a JoinGroup response is rejected. On a slow coordinator, the next regular one is too late.
 func TestKeepRepeatsALateRejectedHeartbeatBeforeTheLeaseExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -125,11 +125,10 @@ func TestKeepRepeatsALateRejectedHeartbeatBeforeTheLeaseExpires(t *testing.T) {
 		err := Keep(ctx, New(settings, time.Now()), settings, func(ctx context.Context) (time.Time, error) {
 			sent := time.Now()
 			heartbeats++
+			xtime.Sleep(ctx, 1500*time.Millisecond)
 			if heartbeats == 1 {
-				xtime.Sleep(ctx, 1800*time.Millisecond)
 				return sent, kerr.IllegalGeneration
 			}
-			xtime.Sleep(ctx, 300*time.Millisecond)
 			return sent, nil
 		})
 		if !errors.Is(err, context.DeadlineExceeded) {
