@@ -183,6 +183,7 @@ func (g *group) start(cfg Config, options ...kgo.Opt) *consumer {
 		cfg.Classic = plainGroup{}
 	}
 	cfg.Channel = channel.New(channel.Config{Tapped: true})
+	cfg.IsAuxiliary = func(string) bool { return false }
 	c.Session = New(cfg)
 
 	callback := func(sign int, then func()) func(context.Context, *kgo.Client, map[string][]int32) {
