@@ -12,8 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/inspect/act"
 	"github.com/groupkit/groupkit/inspect/deadletters"
 	"github.com/groupkit/groupkit/inspect/explain"
+	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
@@ -113,6 +115,18 @@ func TestOffsetsTopicIsNeverCreated(t *testing.T) {
 			answer, err := inspect.New(client).ElectionState(testContext(t))
 			if isPlaced := len(answer.Data.Groups) > 0; err != nil || isPlaced != (name == "visible") {
 				t.Errorf("got %v and the groups %+v, want groups only in Kafka's visible topic", err, answer.Data.Groups)
+			}
+		})
+		// The client routes the requests of these two, so a listed group suffices; see rpc.LookupGrounds.NoAlternative.
+		t.Run(name+"/PlanReset", func(t *testing.T) {
+			lookups := inState(t, func(t *testing.T, client *kgo.Client) {
+				answer, err := act.New(client).PlanReset(testContext(t), "workers", act.ToStart(), predict.TopicPartition{Topic: "orders"})
+				if state.coordinated && (err != nil || answer.Data == nil) {
+					t.Errorf("got %v and %+v, want a plan", err, answer)
+				}
+			})
+			if (lookups > 0) != state.listed {
+				t.Errorf("got %d FindCoordinator requests, want some only if a group is listed", lookups)
 			}
 		})
 		t.Run(name+"/PlanReplay", func(t *testing.T) {

@@ -55,7 +55,7 @@ func TestQueueFillsExactlyToEitherLimit(t *testing.T) {
 	}
 }
 
-func TestQueuePutsASplitPartBackWhole(t *testing.T) {
+func TestQueueKeepsTheOrderOfAHalvedPart(t *testing.T) {
 	q := queue{limits: Limits{Records: 3, Bytes: 1000}}
 	p := partOf(5)
 	want := slices.Clone(p.records)
