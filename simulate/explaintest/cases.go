@@ -291,7 +291,9 @@ func kip848Cases() []Case {
 				g.AwaitMembers(2)
 			},
 			provoke: func(ctx context.Context, g *Group) {
-				g.started()[1].slowDown(ctx, 20*time.Second)
+				slow := g.started()[1]
+				slow.slowDown(ctx, 20*time.Second)
+				slow.batchTime.Store(0) // after more such batches, the group would also fall behind
 				g.startPlain("d", kip848)
 			},
 			cause: explain.SlowToRejoin, says: `the client "slow"`, missedBy: []Source{fromLog, fromEvents},
