@@ -74,7 +74,7 @@ func (v *conversions) add(s leaderSync) {
 	v.synced = append(v.synced, s)
 }
 
-// wasRevokingLocked reports whether a partition may have been in revocation at the last conversion. Any may, if no
+// wasRevokingLocked reports whether a partition may have been in revocation at the conversion last. Any may, if no
 // leader has assigned since the conversion before: the group then has the target assignment of the broker.
 func (v *conversions) wasRevokingLocked(partition string, previous, last time.Time) bool {
 	for _, s := range slices.Backward(v.synced) {
@@ -114,17 +114,17 @@ func (v *conversions) settled(host string) {
 // overlap returns how long a member may still handle a partition after its successor started.
 func (v *conversions) overlap(partition, who, successor string) time.Duration {
 	v.c.mu.Lock()
-	times := append(make([]time.Time, 2), v.c.converted[max(0, len(v.c.converted)-2):]...)
+	times := append(make([]time.Time, 1), v.c.converted...) // so that each has a predecessor
 	v.c.mu.Unlock()
-	previous, converted := times[len(times)-2], times[len(times)-1]
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if time.Since(converted) >= 2*v.session || !v.wasRevokingLocked(partition, previous, converted) {
-		return 0
-	}
-	before := func(at time.Time) bool { return !at.IsZero() && at.Before(converted) }
-	if before(v.classic[who].first) || before(v.classic[successor].last) {
-		return v.session + longestWork
+	// A later conversion does not end the overlap that an earlier one has caused.
+	for i := len(times) - 1; i > 0 && time.Since(times[i]) < 2*v.session; i-- {
+		before := func(at time.Time) bool { return !at.IsZero() && at.Before(times[i]) }
+		wasClassic := before(v.classic[who].first) || before(v.classic[successor].last)
+		if wasClassic && v.wasRevokingLocked(partition, times[i-1], times[i]) {
+			return v.session + longestWork
+		}
 	}
 	return 0
 }

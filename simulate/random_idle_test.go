@@ -69,6 +69,7 @@ func (w *randomRun) checkIdle(stopProducing func()) {
 		if !w.resets {
 			w.outcomes.checkFinished(w.subscribed())
 		}
+		w.awaitPanicsCleared()
 		w.checkHealthy()
 		w.checkHandlers()
 	}
@@ -164,11 +165,27 @@ func (w *randomRun) awaitRefusals() (waited bool) {
 	deadline := time.Now().Add(time.Since(w.t.began) + 6*time.Minute)
 	for slices.ContainsFunc(w.processes, refuses) {
 		if time.Now().After(deadline) {
-			w.t.Errorf("a member still refuses a partition, want every refusal to expire")
+			// The Health of a failed standby keeps the stall, and does not show when its refusal ends.
+			certainlyRefuses := func(p *runProcess) bool { return refuses(p) && !w.isFailedStandby(p, p.member.Health()) }
+			if slices.ContainsFunc(w.processes, certainlyRefuses) {
+				w.t.Errorf("a member still refuses a partition, want every refusal to expire")
+			}
 			break
 		}
 		waited = true
 		w.watch(10 * time.Second)
 	}
 	return waited
+}
+
+// awaitPanicsCleared waits for as long as Health may report a panic that has stopped recurring.
+func (w *randomRun) awaitPanicsCleared() {
+	reportsPanic := func(p *runProcess) bool {
+		_, panicked := errors.AsType[*member.PanicError](p.member.Health().Err)
+		return panicked
+	}
+	deadline := time.Now().Add(20 * time.Minute)
+	for slices.ContainsFunc(w.processes, reportsPanic) && time.Now().Before(deadline) {
+		w.watch(10 * time.Second)
+	}
 }
