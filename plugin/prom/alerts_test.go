@@ -34,7 +34,6 @@ type scene struct {
 	cfg     member.Config
 	handle  func(context.Context, *kgo.Record) error
 	started func(*membertest.Member)
-	lasts   time.Duration
 }
 
 func (s *scene) produceWith(record *kgo.Record, transactional bool, opts ...kgo.Opt) *kgo.Client {
@@ -98,10 +97,10 @@ func (s *scene) pause(backlog int) {
 	}
 }
 
-const scrapeInterval = 30 * time.Second
+const scrapeInterval, scrapes = 30 * time.Second, 50
 
 // record runs a scene in virtual time, and returns the scraped series in promtool's format.
-func record(t *testing.T, prepare func(*scene)) (input []map[string]string, lasted time.Duration) {
+func record(t *testing.T, prepare func(*scene)) (input []map[string]string) {
 	series := make(map[string][]string)
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
@@ -109,13 +108,10 @@ func record(t *testing.T, prepare func(*scene)) (input []map[string]string, last
 		registry.MustRegister(metrics)
 		s := &scene{Kafka: kafka, t: t, handle: func(context.Context, *kgo.Record) error { return nil }, started: func(*membertest.Member) {}}
 		s.cfg = member.Config{Group: "g", Topics: []string{"t"}, HooksConfig: member.HooksConfig{OnEvent: metrics.Observe, Logger: slog.New(slog.DiscardHandler)}}
-		s.lasts = 12 * time.Minute
 		prepare(s)
-		lasted = s.lasts
 		m := kafka.Start(s.cfg, member.Each(s.handle))
 		metrics.Watch(m.Member)
 		s.started(m)
-		scrapes := int(s.lasts / scrapeInterval)
 		for i := range scrapes {
 			kafka.Produce("t", "x")
 			time.Sleep(scrapeInterval)
@@ -141,10 +137,10 @@ func record(t *testing.T, prepare func(*scene)) (input []map[string]string, last
 	for _, name := range slices.Sorted(maps.Keys(series)) {
 		input = append(input, map[string]string{"series": name, "values": strings.Join(series[name], " ")})
 	}
-	return input, lasted
+	return input
 }
 
-// TestAlertsFireForStuckMembersOnly scrapes a member in each situation, and has promtool
+// TestAlertsFireForStuckMembersOnly scrapes a member for 25 minutes in each situation, and has promtool
 // check which alerts fired at any time.
 func TestAlertsFireForStuckMembersOnly(t *testing.T) {
 	const notReady, lagHigh, notHandled = `alertname="MemberNotReady"`, `alertname="MemberLagHigh"`, `alertname="MemberRecordsNotHandled"`
@@ -193,12 +189,8 @@ func TestAlertsFireForStuckMembersOnly(t *testing.T) {
 		{"Lead keeps running", func(s *scene) { s.failLead(0) }, nil},
 		{"Lead fails briefly", func(s *scene) { s.failLead(2 * time.Minute) }, nil},
 
-		{"Lead keeps failing", func(s *scene) {
-			s.lasts = 15 * time.Minute
-			s.failLead(time.Hour)
-		}, []string{`alertname="MemberLeadFailing"`}},
+		{"Lead keeps failing", func(s *scene) { s.failLead(time.Hour) }, []string{`alertname="MemberLeadFailing"`}},
 		{"Lead fails too rarely for its own alert", func(s *scene) {
-			s.lasts = 25 * time.Minute
 			s.cfg.Lead = func(ctx context.Context, _ member.Term) error {
 				select {
 				case <-ctx.Done():
@@ -207,12 +199,8 @@ func TestAlertsFireForStuckMembersOnly(t *testing.T) {
 				return errors.New("down")
 			}
 		}, []string{`alertname="MemberDegraded"`}},
-		{"dead-letter topic is missing", func(s *scene) {
-			s.lasts = 15 * time.Minute
-			s.cfg.DeadLetterTopic = "missing"
-		}, []string{`alertname="MemberDegraded"`}},
+		{"dead-letter topic is missing", func(s *scene) { s.cfg.DeadLetterTopic = "missing" }, []string{`alertname="MemberDegraded"`}},
 		{"OrderKey keeps panicking", func(s *scene) {
-			s.lasts = 15 * time.Minute
 			s.cfg.Order = member.ByKey
 			s.cfg.OrderKey = func(*kgo.Record) []byte { panic("down") }
 		}, []string{`alertname="MemberDegraded"`}},
@@ -266,12 +254,11 @@ func TestAlertsFireForStuckMembersOnly(t *testing.T) {
 			for _, labels := range test.want {
 				fired = append(fired, map[string]any{"labels": "{" + labels + "}", "value": 1})
 			}
-			series, lasted := record(t, test.prepare)
 			tests = append(tests, map[string]any{
-				"name": test.name, "interval": scrapeInterval.String(), "input_series": series,
+				"name": test.name, "interval": scrapeInterval.String(), "input_series": record(t, test.prepare),
 				"promql_expr_test": []map[string]any{{
 					"expr":      `max by (alertname, cause) (max_over_time(ALERTS{alertstate="firing"}[1h]))`,
-					"eval_time": (lasted - scrapeInterval).String(), "exp_samples": fired,
+					"eval_time": ((scrapes - 1) * scrapeInterval).String(), "exp_samples": fired,
 				}},
 			})
 		})
