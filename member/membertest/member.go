@@ -208,9 +208,9 @@ func (m *Member) WaitCommitted() {
 
 // isAuxiliary reports whether the member has subscribed to a topic by itself, for retries or replays.
 func (m *Member) isAuxiliary(topic string) bool {
-	retries := retry.Config{Group: m.cfg.Group, Topics: m.cfg.Topics, Delays: m.cfg.RetryDelays, Suffix: m.cfg.RetrySuffix}
+	retries := retry.Config{Group: m.cfg.Group, Topics: m.cfg.Topics, Delays: m.cfg.RetryDelays, Suffix: m.cfg.RetrySuffix, ReplayTopic: m.cfg.ReplayTopic}
 	isListed := slices.Contains(m.cfg.Topics, topic)
-	return !isListed && (topic == m.cfg.ReplayTopic || retries.Lookup(topic) != nil)
+	return !isListed && retries.IsAuxiliary(topic)
 }
 
 // subscribed returns the member's topics, with patterns replaced by the topics that match them now.
