@@ -26,6 +26,9 @@ func (s *Session) reportMissingTopics(ctx context.Context) {
 	var reported []string
 	for xtime.Sleep(ctx, missingTopicInterval) {
 		missing := s.missingTopics()
+		if slices.Equal(missing, reported) {
+			continue
+		}
 		var all error
 		for _, topic := range missing {
 			err := fmt.Errorf("topic %q does not exist; correct its name, or create it and wait for up to kgo.MetadataMaxAge: %w", topic, kerr.UnknownTopicOrPartition)
