@@ -29,11 +29,50 @@ type Classic struct {
 	Interpret func(generation int32, result error) error
 }
 
-// Heartbeat sends one heartbeat for the given member ID, or shares an equal one in flight, and returns when it was sent.
+// Heartbeat sends a heartbeat for the given member ID, or shares an equal one in flight, and returns when it was sent.
+// It is only for a valid lease.
 func (c Classic) Heartbeat(ctx context.Context, member string) (sent time.Time, result error) {
-	return c.send(ctx, member, func(ctx context.Context, req kmsg.Request) (channel.Response, error) {
+	generation := c.generation()
+	sent, result = c.send(ctx, member, func(ctx context.Context, req kmsg.Request) (channel.Response, error) {
 		return c.Route.Renew(ctx, req.(*kmsg.HeartbeatRequest))
 	})
+	missedGeneration := errors.Is(result, kerr.IllegalGeneration) && c.generation() == generation
+	if missedGeneration {
+		return c.guess(ctx, member, generation+1)
+	}
+	return sent, result
+}
+
+// guess sends a heartbeat in a generation that the member has not been told of. A member that misses a JoinGroup
+// response learns no generation until the next rebalance ends, which can take longer than its session.
+//
+// The heartbeat counts only during that rebalance, and only for the session. In a stable group, or one with
+// server-side assignment, the member's partitions may have moved without its knowledge.
+func (c Classic) guess(ctx context.Context, member string, generation int32) (sent time.Time, result error) {
+	resp, err := c.Route.Renew(ctx, c.newRequest(member, generation))
+	if err != nil {
+		return sent, err
+	}
+	result = heartbeatResult(errorCode(resp), generation)
+	switch {
+	case c.generation() == generation: // the JoinGroup response was only in flight
+		return resp.Sent, c.Interpret(generation, result)
+	case errors.Is(result, ErrLost):
+		return resp.Sent, result
+	case errors.Is(result, ErrRebalancing) && c.isClassicGroup(ctx):
+		return resp.Sent, ErrRebalancing
+	}
+	return resp.Sent, kerr.IllegalGeneration
+}
+
+func (c Classic) isClassicGroup(ctx context.Context) bool {
+	_, serverSide, err := request.ProbeGroup(ctx, c.Route)
+	return err == nil && !serverSide
+}
+
+func (c Classic) generation() int32 {
+	_, generation := c.Identity()
+	return generation
 }
 
 // Confirm is Heartbeat for a member that may have been evicted. A coordinator that is loading the group
@@ -84,16 +123,20 @@ func (c Classic) send(ctx context.Context, member string, to sender) (sent time.
 	if id != member {
 		return sent, ErrLost // the client has rejoined under another ID
 	}
-	req := kmsg.NewPtrHeartbeatRequest()
-	req.Group = c.Settings.Group
-	req.MemberID = id
-	req.Generation = generation
-	req.InstanceID = c.Settings.InstanceID()
-	resp, err := to(ctx, req)
+	resp, err := to(ctx, c.newRequest(id, generation))
 	if err != nil {
 		return sent, err
 	}
 	return resp.Sent, c.Interpret(generation, heartbeatResult(errorCode(resp), generation))
+}
+
+func (c Classic) newRequest(member string, generation int32) *kmsg.HeartbeatRequest {
+	req := kmsg.NewPtrHeartbeatRequest()
+	req.Group = c.Settings.Group
+	req.MemberID = member
+	req.Generation = generation
+	req.InstanceID = c.Settings.InstanceID()
+	return req
 }
 
 func errorCode(resp channel.Response) int16 { return resp.Response.(*kmsg.HeartbeatResponse).ErrorCode }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -113,4 +114,68 @@ func TestAHeartbeatCountsOnlyForItsMemberAndAsInterpreted(t *testing.T) {
 			t.Errorf("got %v without a coordinator, want context.Canceled", err)
 		}
 	})
+}
+
+func TestHeartbeatTriesTheGenerationThatTheMemberMissed(t *testing.T) {
+	illegal := kerr.IllegalGeneration
+	rebalancing := kerr.RebalanceInProgress.Code
+	unknown := kerr.UnknownMemberID.Code
+	for name, c := range map[string]struct {
+		group       int32 // the coordinator's generation; the member's is 7
+		code        int16 // the response to a heartbeat in that generation
+		probe       int16 // the response to the probe for the group's type
+		learnsAfter int32 // the heartbeat after which the member knows that generation
+		want        error
+		wantSent    int32
+	}{
+		"up to date":                  {group: 7, wantSent: 1},
+		"in the next rebalance":       {group: 8, code: rebalancing, want: ErrRebalancing, wantSent: 2},
+		"server-side assignment":      {group: 8, code: rebalancing, probe: unknown, want: illegal, wantSent: 2},
+		"unknown group type":          {group: 8, code: rebalancing, probe: kerr.InvalidRequest.Code, want: illegal, wantSent: 2},
+		"stable group":                {group: 8, want: illegal, wantSent: 2},
+		"response before the repeat":  {group: 8, learnsAfter: 1, want: illegal, wantSent: 1},
+		"response during the repeat":  {group: 8, learnsAfter: 2, wantSent: 2},
+		"evicted before the repeat":   {group: 8, code: unknown, want: ErrLost, wantSent: 2},
+		"two generations were missed": {group: 9, code: rebalancing, want: illegal, wantSent: 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			kafkatest.InVirtualTime(t, func(t *testing.T) {
+				var known, sent atomic.Int32
+				known.Store(7)
+				cluster := kafkatest.NewCluster(t, kfake.NumBrokers(1))
+				cluster.ControlKey(int16(kmsg.OffsetFetch), func(request kmsg.Request) (kmsg.Response, error, bool) {
+					resp := request.ResponseKind().(*kmsg.OffsetFetchResponse)
+					resp.Groups = []kmsg.OffsetFetchResponseGroup{{ErrorCode: c.probe}}
+					return resp, nil, true
+				})
+				cluster.ControlKey(int16(kmsg.Heartbeat), func(request kmsg.Request) (kmsg.Response, error, bool) {
+					cluster.KeepControl()
+					if sent.Add(1) == c.learnsAfter {
+						known.Store(c.group)
+					}
+					resp := request.ResponseKind().(*kmsg.HeartbeatResponse)
+					resp.ErrorCode = illegal.Code
+					if request.(*kmsg.HeartbeatRequest).Generation == c.group {
+						resp.ErrorCode = c.code
+					}
+					return resp, nil, true
+				})
+				settings := kgox.Settings{Group: "g", Session: 10 * time.Second}
+				source := Classic{
+					Route:     channel.For(cluster.NewClient(t), settings).Coordinator(channel.Urgent),
+					Settings:  settings,
+					Identity:  func() (string, int32) { return "m", known.Load() },
+					Interpret: func(_ int32, result error) error { return result },
+				}
+
+				_, err := source.Heartbeat(t.Context(), "m")
+				if !errors.Is(err, c.want) || sent.Load() != c.wantSent {
+					t.Errorf("got %v after %d heartbeats, want %v after %d", err, sent.Load(), c.want, c.wantSent)
+				}
+				if generation, ok := errors.AsType[RebalancingIn](err); ok {
+					t.Errorf("got RebalancingIn(%d), want a result that does not restart the rebalance timeout", generation)
+				}
+			})
+		})
+	}
 }
