@@ -82,7 +82,7 @@ func main() {
 	worker := flag.Bool("worker", false, "solve problems from standard input (used internally to run peers)")
 	quick := flag.Bool("quick", false, "run at a tenth of the size (at most 3 minutes) and print the report instead of updating RESULTS.md")
 	limit := flag.Duration("limit", 44*time.Minute, "time limit for the whole run")
-	cutOff := flag.Duration("cut", 2*time.Minute, "time limit for one peer on one problem")
+	cutOff := flag.Duration("cut", defaultCutOff, "time limit for one peer on one problem")
 	render := flag.Bool("render", false, "regenerate RESULTS.md from the last run")
 	var only part
 	flag.StringVar(&only.peers, "peers", "", "measure only peers that match this regular expression, and keep the other results")
@@ -105,6 +105,8 @@ func main() {
 		os.Exit(1)
 	}
 }
+
+const defaultCutOff = 2 * time.Minute
 
 // memoryLimit is the address space limit of a Go peer, in bytes.
 const memoryLimit = 12 << 30
@@ -147,6 +149,9 @@ func run(quick bool, only part, limit, cutOff time.Duration, images string) erro
 		fmt.Fprintf(os.Stderr, "%5.0f s  "+format+"\n", append([]any{time.Since(begin).Seconds()}, args...)...)
 	}
 	seen := results{Command: "make -C bench full", Machine: here, CutOff: cutOff, Quick: quick}
+	if cutOff != defaultCutOff {
+		seen.Command = fmt.Sprintf("go -C bench run ./sidebyside -cut %s", cutOff)
+	}
 	if quick {
 		l.deadline = begin.Add(150 * time.Second)
 		l.cutOff = 10 * time.Second
