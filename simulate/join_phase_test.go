@@ -142,6 +142,44 @@ func TestAJoinPhaseThatTakesTheWholeTimeoutEndsATerm(t *testing.T) {
 	}
 }
 
+// The leader's connection breaks just before a join phase ends, so it never learns that generation. A dead member
+// then holds the next join phase for a session timeout.
+func TestLeaseSurvivesAMissedJoinGroupResponse(t *testing.T) {
+	simulate(t, Setup{}, func(t *T, c *Cluster) {
+		host := c.Host("leader")
+		leader := host.Join(member.Config{}, nil)
+		time.Sleep(10 * time.Second)
+		slow := c.Host("slow")
+		slow.Join(member.Config{}, nil)
+		time.Sleep(time.Minute)
+
+		slow.DelayJoins(10 * time.Second)
+		third := c.Host("third").Join(member.Config{}, nil)
+		time.Sleep(8 * time.Second)
+		host.DelayJoins(6 * time.Second)
+		host.Break()
+		time.Sleep(3 * time.Second)
+		slow.Kill()
+		fourth := c.Host("fourth").Join(member.Config{}, nil)
+		time.Sleep(30 * time.Second)
+		_, known := leader.Client().GroupMetadata()
+		_, current := third.Client().GroupMetadata()
+		if current != known+1 {
+			t.Fatalf("the leader is in generation %d and the group in %d, want it to have missed one", known, current)
+		}
+
+		time.Sleep(time.Minute)
+		for _, e := range []member.Event{lastOf(leader, member.EventResigned), lastOf(leader, member.EventFenced)} {
+			if !e.Time.IsZero() {
+				t.Errorf("got the event %s (%v), want the leader to keep its term and its handlers", e.Kind, e.Err)
+			}
+		}
+		if owned := len(leader.Partitions()) + len(third.Partitions()) + len(fourth.Partitions()); owned != 4 {
+			t.Errorf("the members own %d partitions, want 4", owned)
+		}
+	})
+}
+
 // heartbeatAs renews a member's session, as a heartbeat does that the network has delayed.
 func heartbeatAs(t *T, h *Host, k *Hooked) {
 	request := kmsg.NewPtrHeartbeatRequest()
