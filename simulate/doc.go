@@ -136,7 +136,8 @@
 //
 //   - exactly one process leads (none does if all are observers, if a member uses KIP-848, or if the group
 //     leader is a kgo client with member.Balancer);
-//   - every subscribed partition has one owner, which subscribes to it and keeps to its MaxPartitions;
+//   - every subscribed partition has one owner, which subscribes to it and keeps to its MaxPartitions,
+//     unless the other processes refuse all of its partitions;
 //   - with Run, a record that is written to each of these partitions in that time is handled, and so are
 //     the records that were in retry topics.
 //

@@ -4,9 +4,12 @@ package simulate
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/groupkit/groupkit/member"
 )
 
 // metadataMaxAge is kgo's default. A leader may take this long to notice a new partition.
@@ -125,6 +128,29 @@ func (w *randomRun) leaderProblem() string {
 	return ""
 }
 
+// couldMoveAny reports whether another process is eligible for a partition of the owner. If not, Balanced exceeds
+// the owner's cap.
+func (w *randomRun) couldMoveAny(owner *runProcess, partitions []logEnd) bool {
+	for _, end := range partitions {
+		if !owner.owns(end.topic, end.partition) {
+			continue
+		}
+		accepts := func(p *runProcess) bool { return p != owner && !w.refusesPartition(p, end) }
+		if w.refusesPartition(owner, end) || slices.ContainsFunc(w.processes, accepts) {
+			return true
+		}
+	}
+	return false
+}
+
+// refusesPartition reports whether p has released the partition after a stall, and still reports a refusal.
+func (w *randomRun) refusesPartition(p *runProcess, end logEnd) bool {
+	w.mu.Lock()
+	released := slices.Contains(p.stalled, partitionName("g", end.topic, end.partition))
+	w.mu.Unlock()
+	return released && errors.Is(p.member.Health().Err, member.ErrStalled)
+}
+
 // ownerProblem requires one owner for each partition, which subscribes to it and keeps to its traits.
 func (w *randomRun) ownerProblem(partitions []logEnd) string {
 	owned := map[*runProcess]int32{}
@@ -135,7 +161,9 @@ func (w *randomRun) ownerProblem(partitions []logEnd) string {
 				continue
 			}
 			owners++
-			if owned[p]++; p.traits.MaxPartitions > 0 && owned[p] > p.traits.MaxPartitions {
+			owned[p]++
+			exceedsCap := p.traits.MaxPartitions > 0 && owned[p] > p.traits.MaxPartitions
+			if exceedsCap && w.couldMoveAny(p, partitions) {
 				return fmt.Sprintf("%s owns more partitions than its MaxPartitions of %d", p.host.Name, p.traits.MaxPartitions)
 			}
 		}

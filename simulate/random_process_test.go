@@ -61,6 +61,7 @@ type runProcess struct {
 
 	assigned []assign.TopicPartitions // from its last event; guarded by randomRun.mu
 	data     []byte                   // the same
+	stalled  []string                 // by partitionName, the partitions that it may refuse; also guarded
 }
 
 func (w *randomRun) newConfig() (config processConfig) {

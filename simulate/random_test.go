@@ -354,6 +354,10 @@ func (w *randomRun) event(p *runProcess, e member.Event) {
 		if !p.kip848 {
 			w.conversions.settled(p.host.Name)
 		}
+	case member.EventStalled:
+		if p.startup.OnStall == member.StallRelease {
+			p.stalled = append(p.stalled, partitionName("g", e.Topic, e.Partition))
+		}
 	case member.EventLost:
 		p.assigned = nil
 	}
