@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"context"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -41,6 +42,43 @@ func TestAKIP848GroupEvictsAndReadmitsAClassicMember(t *testing.T) {
 		}
 		if left.Load() {
 			t.Errorf("a sent a LeaveGroup, want none: it could arrive after a has rejoined under the same ID")
+		}
+	})
+}
+
+// The readmitted member is the last one left, so the group is classic again when the member syncs, and elects it.
+func TestReadmissionIsDetectedAfterTheGroupReturnsToClassic(t *testing.T) {
+	simulate(t, Setup{Topics: map[string]int32{"t": 1}}, func(t *T, c *Cluster) {
+		c.CheckCommits()
+		c.Produce("t", 100*time.Millisecond)
+		cfg := member.Config{Client: []kgo.Opt{kgo.SessionTimeout(10 * time.Second), kgo.HeartbeatInterval(time.Second)}}
+		var joinsLate atomic.Bool
+		a, late := c.Host("a"), cfg
+		late.OnEvent = func(e member.Event) {
+			if e.Kind == member.EventJoining && joinsLate.CompareAndSwap(true, false) {
+				a.Up.Hold(25 * time.Second)
+				a.Down.Hold(30 * time.Second)
+			}
+		}
+		m := a.Join(late, Work(time.Second))
+		time.Sleep(10 * time.Second)
+		converts := c.Host("kip848").Join(member.Config{GroupProtocol: member.ConsumerProtocol}, nil)
+		time.Sleep(5 * time.Second)
+		joinsLate.Store(true)
+		b := c.Host("b").Join(cfg, nil)
+		time.Sleep(27 * time.Second) // a's JoinGroup has arrived, but not the response
+		for _, other := range []*Member{b, converts} {
+			if err := other.Close(context.Background()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		a.Break() // the JoinGroup is repeated, in the classic group
+		time.Sleep(20 * time.Second)
+		if lost := m.Events(member.EventLost); len(lost) != 1 || !strings.Contains(lost[0].Err.Error(), "may have evicted and readmitted the member") {
+			t.Errorf("got the losses %v, want one for the readmission", lost)
+		}
+		if !m.Leading() || len(m.Partitions()) != 1 {
+			t.Errorf("a is %s with %d partitions, want it to lead and own the partition", m.State(), len(m.Partitions()))
 		}
 	})
 }

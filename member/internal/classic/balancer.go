@@ -84,8 +84,10 @@ func (b *balancer) ParseSyncAssignment(data []byte) (map[string][]int32, error) 
 	s := syncResult{Assignment: a, protocol: b.protocol}
 	s.outdated = g.static.finish(b.protocol, a.Partitions, elected)
 	s.leftOver = a.Foreign && a.Leader == "" && g.dropLeftovers(a.Partitions)
-	if g.cfg.Owner != nil && !elected {
-		if err := g.cfg.Owner.CheckSync(); err != nil {
+	wasServerSide := g.wasServerSide()
+	mayBeReadmitted := wasServerSide || !elected
+	if g.cfg.Owner != nil && mayBeReadmitted {
+		if err := g.cfg.Owner.CheckSync(wasServerSide); err != nil {
 			return nil, err
 		}
 	}

@@ -51,6 +51,15 @@ type conversion struct {
 
 	serverSide bool  // a probe has found the group server-side, and no client has assigned since
 	assignedIn int32 // the generation of the last assignment
+
+	// mayReadmit is like serverSide, but a probe also clears it if the group is classic before the member rejoins.
+	mayReadmit bool
+}
+
+func (g *Group) wasServerSide() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.conversion.mayReadmit
 }
 
 // noteDowngrade tells the owner if s completes a rebalance that began under server-side assignment. The conversion
@@ -79,6 +88,7 @@ func (g *Group) noteDowngrade(s syncResult) {
 	}
 	g.mu.Lock()
 	g.conversion.serverSide = false
+	g.conversion.mayReadmit = false
 	g.mu.Unlock()
 	if wasBehind {
 		g.cfg.Owner.Downgraded()
@@ -183,6 +193,11 @@ func (g *Group) probeOnce(s kgox.Settings, probe int) bool {
 		g.conversion.unled = true
 		g.conversion.otherClients = false
 		g.conversion.serverSide = true
+		g.conversion.mayReadmit = true
+	}
+	isClassic := !stale && err == nil && !is
+	if isClassic && g.membership.synced {
+		g.conversion.mayReadmit = false
 	}
 	g.mu.Unlock()
 

@@ -70,3 +70,31 @@ func TestDowngradeDuringARebalanceIsReportedWhoeverLeads(t *testing.T) {
 		})
 	}
 }
+
+func TestDowngradeRulesOutAReadmissionOnlyBeforeTheMemberRejoins(t *testing.T) {
+	for _, rejoining := range []bool{false, true} {
+		kafkatest.InVirtualTime(t, func(t *testing.T) {
+			cluster := kafkatest.NewCluster(t, kfake.NumBrokers(1))
+			for _, code := range []int16{kerr.UnknownMemberID.Code, 0} { // server-side, then classic
+				cluster.ControlKey(int16(kmsg.OffsetFetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
+					resp := req.ResponseKind().(*kmsg.OffsetFetchResponse)
+					resp.Groups = []kmsg.OffsetFetchResponseGroup{{Group: "g", ErrorCode: code}}
+					return resp, nil, true
+				})
+			}
+			settings := kgox.Settings{Group: "g", Session: 10 * time.Second, Heartbeat: time.Second}
+			g := New(Config{
+				Events: events.New(events.Config{Logger: slog.New(slog.DiscardHandler)}),
+				Owner:  &Owner{Channel: channel.For(cluster.NewClient(t), settings)},
+			})
+			defer g.Stop()
+
+			g.probeOnce(settings, 0)
+			g.membership.synced = !rejoining
+			g.probeOnce(settings, 0)
+			if got := g.wasServerSide(); got != rejoining {
+				t.Errorf("rejoining %t: got wasServerSide %t, want %t", rejoining, got, rejoining)
+			}
+		})
+	}
+}

@@ -58,9 +58,9 @@ type Owner struct {
 	Ready <-chan struct{}
 	// Evicted is called when the client is about to rejoin under a new member ID.
 	Evicted func(cause error)
-	// CheckSync is called with each SyncGroup response as a follower. An error makes the client drop
-	// its partitions and rejoin.
-	CheckSync func() error
+	// CheckSync is called with each SyncGroup response as a follower, or after server-side assignment. An
+	// error makes the client drop its partitions and rejoin.
+	CheckSync func(wasServerSide bool) error
 	// Assigned is called after each rebalance, with the traits that the leader saw.
 	Assigned func(traits []byte, owned []assign.TopicPartitions, note memberbytes.AssignmentNote)
 	// Downgraded is called before Assigned if the group returned to the classic protocol during that rebalance.

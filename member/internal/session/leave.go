@@ -40,6 +40,7 @@ func (s *Session) Leave(timeout time.Duration, releaseInstance bool, revoke func
 	case <-time.After(min(leaveGrace, timeout/4)):
 	}
 	revoke()
+	s.markRevoked()
 
 	var err error
 	switch {

@@ -3,6 +3,7 @@ package session
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -180,17 +181,20 @@ func TestAClassicHeartbeatCountsFromItsRequest(t *testing.T) {
 
 func TestAFollowerThatMayHaveBeenReadmittedDropsItsPartitions(t *testing.T) {
 	for name, c := range map[string]struct {
-		lease string
-		probe *kerr.Error // nil in a classic group
-		want  error
+		lease         string
+		wasServerSide bool
+		probe         *kerr.Error // nil in a classic group
+		want          error
 	}{
-		"no lease":                   {"none", kerr.UnknownMemberID, nil},
-		"no handler has run yet":     {"unconfirmed", kerr.UnknownMemberID, nil},
-		"a valid lease":              {"valid", kerr.UnknownMemberID, nil},
-		"expired in a classic group": {"expired", nil, nil},
-		"expired, not yet noticed":   {"expired", kerr.UnknownMemberID, lease.ErrReadmitted},
-		"suspended":                  {"suspended", kerr.UnknownMemberID, lease.ErrReadmitted},
-		"the group type is unknown":  {"expired", kerr.GroupAuthorizationFailed, lease.ErrReadmitted},
+		"no lease":                   {"none", false, kerr.UnknownMemberID, nil},
+		"no handler has run yet":     {"unconfirmed", false, kerr.UnknownMemberID, nil},
+		"a valid lease":              {"valid", false, kerr.UnknownMemberID, nil},
+		"expired in a classic group": {"expired", false, nil, nil},
+		"expired, not yet noticed":   {"expired", false, kerr.UnknownMemberID, lease.ErrReadmitted},
+		"suspended":                  {"suspended", false, kerr.UnknownMemberID, lease.ErrReadmitted},
+		"the group type is unknown":  {"expired", false, kerr.GroupAuthorizationFailed, lease.ErrReadmitted},
+		"valid, and classic again":   {"valid", true, nil, nil},
+		"expired, and classic again": {"expired", true, nil, lease.ErrReadmitted},
 	} {
 		inGroup(t, name, classic, func(t *testing.T, g *group) {
 			m := New(Config{Group: "g"}) // which sends no heartbeats
@@ -212,11 +216,33 @@ func TestAFollowerThatMayHaveBeenReadmittedDropsItsPartitions(t *testing.T) {
 			if c.lease == "suspended" {
 				m.keeper.Suspend(l, lease.ErrLost)
 			}
-			if err := m.CheckSync(); err != c.want || c.want != nil && !errors.Is(m.CheckLease(l), c.want) {
+			if err := m.CheckSync(c.wasServerSide); err != c.want || c.want != nil && !errors.Is(m.CheckLease(l), c.want) {
 				t.Errorf("CheckSync returned %v and CheckLease %v, want %v", err, m.CheckLease(l), c.want)
 			}
 		})
 	}
+}
+
+func TestCheckSyncDoesNotOutlastLeave(t *testing.T) {
+	inGroup(t, "loading coordinator", classic, func(t *testing.T, g *group) {
+		m := New(Config{Group: "g", Logger: slog.New(slog.DiscardHandler)})
+		m.keeper = lease.NewKeeper(nil, func(error) {}, nil)
+		m.client = g.NewClient(t)
+		m.settings = kgox.Settings{Group: "g", Session: timeout, Rebalance: rebalance, Heartbeat: interval}
+		m.cfg.Channel = channel.For(m.client, m.settings)
+		g.join()
+		g.fail(kerr.CoordinatorLoadInProgress, -1, kmsg.OffsetFetch)
+		m.keeper.Admit(lease.Admission{Settings: m.settings, Sent: time.Now().Add(-timeout)})
+
+		checked := make(chan error)
+		go func() { checked <- m.CheckSync(false) }()
+		time.Sleep(timeout / 10)
+		m.Leave(time.Second, false, func() {})
+		left := time.Now()
+		if err := <-checked; err != lease.ErrReadmitted || time.Since(left) > 0 {
+			t.Errorf("CheckSync returned %v, %s after Leave; want ErrReadmitted at once", err, time.Since(left))
+		}
+	})
 }
 
 func TestStatusKeepsTheMostSpecificCauseOfALoss(t *testing.T) {
