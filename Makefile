@@ -214,5 +214,7 @@ bench: ## Kafka's, kgo's and sarama's assignors compared with ours, into bench/R
 
 bench-inspect: ## the inspector's benchmarks, compared with kadm and Kafka's own tool
 	GROUPKIT_FULL=1 GROUPKIT_FIGURES=1 integration/engine.sh run -- integration/test.sh -v -timeout 15m \
-	  -run 'TestLagOfAllGroups|TestTheLeaderIsFound|TestWatchOfAThousand|TestWatchReports(Every|Elections)' . ./bench
+	  -run 'TestWatchOfAThousand|TestWatchReports(Every|Elections)' .
+	GROUPKIT_FULL=1 GROUPKIT_FIGURES=1 integration/engine.sh run -- integration/test.sh -v -timeout 15m -parallel 1 \
+	  -run 'TestLagOfAllGroups|TestTheLeaderIsFound' ./bench
 	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -v -run 'TestMemoryOf|TestWatchKeepsToItsRate' ./inspect

@@ -121,7 +121,8 @@ func TestTheLeaderIsFoundInALargeOffsetsPartition(t *testing.T) {
 	fillLog(t, c, filler, topic, records)
 	join(group)
 
-	in := inspect.New(harness.NewClient(t, c))
+	// Without the option, the search would continue until the deadline.
+	in := inspect.New(harness.NewClient(t, c), inspect.LogBudget(0, 0, 0))
 	find := func(name string) (inspect.Answer[[]inspect.Group], time.Duration) {
 		start := time.Now()
 		answer, err := in.Groups(ctx, name)
