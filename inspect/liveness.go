@@ -21,6 +21,8 @@ import (
 // contact each coordinator. A broker that does not respond is reported in Errors with
 // [CodeNotResponding]. Partitions and Brokers also report a missing controller, with
 // [CodeNoController]. That check requires DESCRIBE on the cluster, and is skipped without it.
+// Partitions warns with [CodeNoLeader] if __consumer_offsets has offline partitions, whichever
+// topics are named.
 //
 // In an unhealthy cluster the checks can use most of the time until the context's deadline.
 func CheckLiveness() Option {

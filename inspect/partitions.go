@@ -98,7 +98,11 @@ func (in *Inspector) Partitions(ctx context.Context, topics ...string) (Answer[[
 	if invalid != nil {
 		return answer.fail(*invalid)
 	}
-	brokers, err := in.cluster.Metadata(ctx, []string{})
+	checked := []string{}
+	if in.checkLiveness {
+		checked = append(checked, rpc.OffsetsTopicName)
+	}
+	brokers, err := in.cluster.Metadata(ctx, checked)
 	if err != nil {
 		return answer.fail(problem.UnreachableCluster(in.client, err))
 	}
@@ -112,6 +116,9 @@ func (in *Inspector) Partitions(ctx context.Context, topics ...string) (Answer[[
 	}
 	answer.missing(found.errors...)
 	answer.warn(found.warnings...)
+	if in.checkLiveness {
+		answer.warn(rpc.OfflineProblems(rpc.OffsetsTopicFrom(brokers), "groups may have no coordinator")...)
+	}
 	if !in.skipMinISR {
 		answer.warn(in.addMinISR(ctx, found.rows)...)
 	}

@@ -3,6 +3,16 @@
 groups:
   - name: groupkit
     rules:
+      # The affected groups have stale series or none, so their own alerts are unreliable.
+      - alert: CoordinatorOffline
+        expr: groupkit_offline_offsets_partitions > 0
+        for: 2m
+        labels:
+          severity: page
+        annotations:
+          summary: __consumer_offsets has no leader for {{ $value }} of its partitions, so the groups there cannot commit or rebalance.
+          runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#coordinatoroffline
+
       # A consumer that assigns partitions itself is no member, but its commits advance.
       - alert: GroupDead
         expr: >

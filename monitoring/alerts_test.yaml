@@ -447,3 +447,17 @@ tests:
           - {labels: '{alertname="MemberOverloaded",group="overloaded"}', value: 1}
           - {labels: '{alertname="WarmUpStuck",group="failing"}', value: 1}
           - {labels: '{alertname="WarmUpStuck",group="overdue"}', value: 1}
+
+  - name: offline offsets partitions page without any group series, unless a leader returns soon
+    interval: 1m
+    input_series:
+      - series: groupkit_look_timestamp_seconds
+        values: 0+60x30
+      - series: groupkit_offline_offsets_partitions{instance="outage"}
+        values: 2x30
+      - series: groupkit_offline_offsets_partitions{instance="election"}
+        values: _x5 17 stale
+    promql_expr_test:
+      - expr: count by (alertname, instance) (count_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="CoordinatorOffline",instance="outage"}', value: 1}]

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/internal/topicpart"
 )
@@ -70,6 +71,8 @@ type Exporter struct {
 	groups map[string]*group
 	// problems counts the failures of the last poll.
 	problems map[problemKey]int
+	// offline counts the offline partitions of __consumer_offsets in the last poll that got a response.
+	offline int
 	// outages holds the parts that Watch currently fails to poll.
 	outages map[outageKey]inspect.Code
 	// goodAt is the start of the last poll that got a response. endedAt is the
@@ -154,15 +157,29 @@ func (e *Exporter) poll(ctx context.Context) {
 	if ctx.Err() != nil {
 		return // shutting down
 	}
-	e.logPoll(answer.Errors)
 	e.mu.Lock()
 	e.endedAt = time.Now()
 	if err == nil {
 		e.goodAt = began
+		e.offline = countOffline(answer.Errors)
 	}
 	missing := e.applyPoll(began, answer)
 	e.mu.Unlock()
+	e.logPoll(answer.Errors, missing)
 	e.checkMissing(ctx, missing)
+}
+
+// countOffline counts the offline partitions of __consumer_offsets that caused the problems.
+func countOffline(problems []inspect.Problem) int {
+	partitions := map[int32]bool{}
+	for _, p := range problems {
+		if offline, ok := errors.AsType[*rpc.OfflineError](p.Cause); ok {
+			for _, partition := range offline.Partitions {
+				partitions[partition] = true
+			}
+		}
+	}
+	return len(partitions)
 }
 
 // maxMissing limits how many unlisted groups are checked per poll.

@@ -16,8 +16,12 @@ type logged struct {
 	target string
 }
 
-// logPoll logs new problems, and the recovery from the last one.
-func (e *Exporter) logPoll(problems []inspect.Problem) {
+// logPoll logs new problems, and the recovery from the last one. missing has the known groups that
+// the poll did not find.
+func (e *Exporter) logPoll(problems []inspect.Problem, missing []string) {
+	if len(problems) == 0 && len(missing) > 0 {
+		return // no recovery yet: they may have lost their coordinator
+	}
 	now := make(map[logged]bool, len(problems))
 	fresh := 0
 	for _, p := range problems {

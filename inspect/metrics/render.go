@@ -138,6 +138,11 @@ func (e *Exporter) renderPolls(t *text, left omitted) {
 		t.sample(float64(problems[key]), "part", key.part, "reason", string(key.reason))
 	}
 
+	t.metric("groupkit_offline_offsets_partitions", gauge, "Partitions of __consumer_offsets without a leader, whose groups have no coordinator. If groups are named, only their partitions count. Absent if none is known.")
+	if e.offline > 0 {
+		t.sample(float64(e.offline))
+	}
+
 	t.metric("groupkit_left_out", gauge, "Groups and partitions that have no series, because of the series limit, because their names are not valid in Prometheus, or because they are excluded.")
 	t.sample(float64(left.groups), "what", "groups")
 	t.sample(float64(left.partitions), "what", "partitions")

@@ -41,12 +41,16 @@ unprocessed record, and the time until retention can delete that record (LOST-IN
 TRANSACTIONS-OF marks a group that only stores the transactional offsets of the named group,
 which uses transact.Run. Its lag means nothing.
 
+While a partition of __consumer_offsets has no leader, its groups cannot be listed. The command
+then shows the other groups, names the partition and exits with 5. This check needs DESCRIBE on
+that topic.
+
 ` + limitsHelp + `
 
 Needs DESCRIBE on the groups or on the cluster; brokers silently omit unauthorized groups.
 --lag, --max-lag, --max-age and --topic also need DESCRIBE on the groups' topics. A precise
 AGE needs READ on those topics, and LOST-IN needs DESCRIBE_CONFIGS.`,
-		Example: `  groupctl -b localhost:9092 group list
+		Example: `  groupctl -b localhost:9092 group list --lag
   groupctl -b localhost:9092 group list --type consumer,share --state Empty
   groupctl -b localhost:9092 group list --topic orders
   groupctl -b localhost:9092 group list --max-age 5m
@@ -79,9 +83,11 @@ AGE needs READ on those topics, and LOST-IN needs DESCRIBE_CONFIGS.`,
 			return err
 		}
 		lag = lag || limits.isSet()
+		hasOffline := false // the list is then partial, even if it is empty
 		return limits.setExitCode(s, session.Run(command, s, session.Query[[]inspect.Group]{
 			Inspect: func(ctx context.Context, in *inspect.Inspector) (inspect.Answer[[]inspect.Group], error) {
 				answer, err := in.DescribeGroups(ctx, inspect.GroupDetails{Lag: lag, Age: lag, Topic: topic})
+				hasOffline = slices.ContainsFunc(answer.Errors, isOfflineOffsets)
 				answer.Data = slices.DeleteFunc(answer.Data, func(g inspect.Group) bool {
 					return !oneOf(g.Type, types) || !oneOf(g.State, states)
 				})
@@ -90,10 +96,10 @@ AGE needs READ on those topics, and LOST-IN needs DESCRIBE_CONFIGS.`,
 				}
 				return answer, err
 			},
-			HasData: func(rows []inspect.Group) bool { return len(rows) > 0 },
+			HasData: func(rows []inspect.Group) bool { return len(rows) > 0 || hasOffline },
 			Table: func(t *output.Table, groups []inspect.Group) {
 				switch {
-				case len(groups) > 0:
+				case len(groups) > 0, hasOffline:
 				case len(types)+len(states)+len(topic) > 0:
 					s.Say("no matching group was found; brokers omit groups that you are not authorized to describe")
 				default:
@@ -104,6 +110,11 @@ AGE needs READ on those topics, and LOST-IN needs DESCRIBE_CONFIGS.`,
 		}))
 	}
 	return command
+}
+
+// isOfflineOffsets reports whether p says that partitions of __consumer_offsets have no leader.
+func isOfflineOffsets(p inspect.Problem) bool {
+	return p.Code == inspect.CodeNoLeader && p.Target == "__consumer_offsets"
 }
 
 // oneOf reports whether value is in wanted, ignoring case. An empty list matches everything.

@@ -46,7 +46,8 @@ STATE is ok, or lists the conditions below. Of the first three, only the worst i
 
 Without arguments, all topics except internal ones are shown. Filter flags such as --offline
 also search internal topics. With several filters, a partition needs to match only one. An
-empty result is not an error. The command never creates a topic.
+empty result is not an error. The command never creates a topic. It always warns of offline
+partitions of __consumer_offsets, because their groups have no coordinator.
 
 Brokers serve this data from a cache, so the command also checks that each leader responds and
 that the cluster has a controller. If a check fails, the data may be stale. The command then
