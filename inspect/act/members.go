@@ -41,7 +41,7 @@ func (n MemberName) indexIn(members []inspect.Member) int {
 	if at := slices.IndexFunc(members, func(m inspect.Member) bool { return m.ID == n.id }); at >= 0 {
 		return at
 	}
-	shortens := func(m inspect.Member) bool { return memberid.Short(m.ID) == n.id }
+	shortens := func(m inspect.Member) bool { return memberid.IsShortFor(n.id, m.ID) }
 	at := slices.IndexFunc(members, shortens)
 	if at >= 0 && slices.ContainsFunc(members[at+1:], shortens) {
 		return -1
