@@ -78,31 +78,48 @@ func (s Solver) line(line []byte) Result {
 
 var errTooLong = errors.New("the line is too long")
 
-// lines reads lines of up to max bytes. A returned line is valid until the next call.
+// lines reads lines of up to max bytes.
 type lines struct {
-	r      *bufio.Reader
-	max    int
-	buffer []byte
+	r   *bufio.Reader
+	max int
+	// skipping is set while the rest of a refused line is unread.
+	skipping bool
 }
 
+// next returns errTooLong as soon as a line passes the limit, because the line may never end.
 func (l *lines) next() ([]byte, error) {
-	l.buffer = l.buffer[:0]
-	tooLong := false
+	if err := l.skipRefused(); err != nil {
+		return nil, err
+	}
+	var parts [][]byte // growing one slice would allocate five times the line's size
+	size := 0
 	for {
 		part, err := l.r.ReadSlice('\n')
-		if tooLong = tooLong || len(l.buffer)+len(bytes.TrimSuffix(part, []byte("\n"))) > l.max; !tooLong {
-			l.buffer = append(l.buffer, part...)
-		}
+		continues := err == bufio.ErrBufferFull
+		size += len(bytes.TrimSuffix(part, []byte("\n")))
 		switch {
-		case err == bufio.ErrBufferFull:
-			continue
-		case err == io.EOF && len(l.buffer) == 0 && !tooLong:
-			return nil, io.EOF
-		case err != nil && err != io.EOF:
+		case err != nil && err != io.EOF && !continues:
 			return nil, err
-		case tooLong:
+		case size > l.max:
+			l.skipping = continues
 			return nil, fmt.Errorf("%w: it has more than %d bytes; split the problem", errTooLong, l.max)
+		case continues:
+			parts = append(parts, bytes.Clone(part))
+		case err == io.EOF && size == 0:
+			return nil, io.EOF
+		default:
+			return bytes.Join(append(parts, part), nil), nil
 		}
-		return l.buffer, nil
 	}
+}
+
+func (l *lines) skipRefused() error {
+	for l.skipping {
+		_, err := l.r.ReadSlice('\n')
+		if err != bufio.ErrBufferFull {
+			l.skipping = false
+			return err
+		}
+	}
+	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -114,6 +115,24 @@ func TestRunAcceptsLongLines(t *testing.T) {
 	b.WriteString(`]}`)
 	if got, counts = run(t, Solver{}, b.String()); counts != (Counts{Problems: 1}) {
 		t.Errorf("got %+v, want 1 result and no failure: %.300s", counts, got)
+	}
+}
+
+func TestLinesRefuseAtTheLimit(t *testing.T) {
+	const limit = 8 << 20
+	input := &io.LimitedReader{R: zeros{}, N: 6 * limit}
+	l := lines{r: bufio.NewReader(input), max: limit}
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	if _, err := l.next(); !errors.Is(err, errTooLong) || input.N < 4*limit {
+		t.Errorf("got %v with %d bytes unread, want a refusal before the rest is read", err, input.N)
+	}
+	if _, err := l.next(); err != io.EOF {
+		t.Errorf("got %v after the refused line, want EOF", err)
+	}
+	runtime.ReadMemStats(&after)
+	if allocated := after.TotalAlloc - before.TotalAlloc; allocated > limit*3/2 {
+		t.Errorf("allocated %d bytes, want about the limit of %d", allocated, limit)
 	}
 }
 
