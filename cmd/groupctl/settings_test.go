@@ -232,3 +232,16 @@ func TestIntegerFlagsAreDecimal(t *testing.T) {
 		t.Errorf("got %s, %v, want 5000", got, err)
 	}
 }
+
+func TestZooKeeperOverridesAnInheritedBootstrapServer(t *testing.T) {
+	profiles := files(t, map[string]string{"profiles": "[p]\nbootstrap-server=broker:port\n"}) + "/profiles"
+	for _, environment := range []map[string]string{
+		{"GROUPCTL_BOOTSTRAP_SERVER": "broker:port"},
+		{"GROUPCTL_PROFILE": "p", profilesVariable: profiles},
+	} {
+		// Both addresses are invalid, so the error shows which one was used.
+		env := session.Environment{Getenv: func(name string) string { return environment[name] }}
+		runIn(t, env, "cluster", "controller", "--zookeeper", ":1").wantStderr("not a valid ZooKeeper address")
+		runIn(t, env, "cluster", "controller", "--zookeeper", "").wantStderr(`invalid address "broker:port"`)
+	}
+}

@@ -57,6 +57,11 @@ func isSecurity(flag string) bool {
 		strings.HasPrefix(flag, "sasl") || strings.HasPrefix(flag, "token-")
 }
 
+// isForBrokers reports whether a setting describes the connection to the brokers.
+func isForBrokers(flag string) bool {
+	return flag == "bootstrap-server" || flag == "config" || isSecurity(flag)
+}
+
 // settingName returns a flag's name in a profile: timeout for the global --timeout, and watch-rate
 // for the --rate of watch.
 func settingName(command *cobra.Command, flag *pflag.Flag) string {
@@ -134,12 +139,14 @@ func fillable(command *cobra.Command) []string {
 	if isDemo(command) {
 		return names // the demo uses a real cluster only if the command line names one
 	}
-	usesZooKeeper := command.Flags().Changed("zookeeper") // the security settings are meant for brokers
+	zooKeeper := command.Flags().Lookup("zookeeper")
+	usesZooKeeper := zooKeeper != nil && zooKeeper.Value.String() != ""
 	if !usesZooKeeper {
 		names = append(names, "config")
 	}
 	command.Flags().VisitAll(func(flag *pflag.Flag) {
-		if isSetting(flag) && !slices.Contains(names, flag.Name) && !(usesZooKeeper && (flag.Name == "config" || isSecurity(flag.Name))) {
+		isOverridden := usesZooKeeper && isForBrokers(flag.Name)
+		if isSetting(flag) && !isOverridden && !slices.Contains(names, flag.Name) {
 			names = append(names, flag.Name)
 		}
 	})

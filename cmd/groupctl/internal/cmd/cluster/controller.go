@@ -39,7 +39,7 @@ controller is a ZooKeeper-mode broker or a KRaft node. Add --watch to print each
 interrupted; -o jsonl prints one JSON object per election.
 
 With --zookeeper, the TLS flags apply to ZooKeeper, and --user (without --sasl) uses digest
-authentication.
+authentication. A bootstrap server from the environment or a profile is ignored.
 
 Needs DESCRIBE on the cluster. With --zookeeper, no ACL is needed.`,
 		Example: `  groupctl -b localhost:9092 cluster controller
