@@ -31,19 +31,6 @@ func NewParent(use, short string, children ...*cobra.Command) *cobra.Command {
 	return parent
 }
 
-// NeedCommand is the RunE of a parent command. It always returns a usage error.
-func NeedCommand(command *cobra.Command, args []string) error {
-	help := fmt.Sprintf("see '%s --help'", command.CommandPath())
-	if len(args) == 0 {
-		return exit.Usagef("'%s' needs a command; %s", command.CommandPath(), help)
-	}
-	message := fmt.Sprintf("'%s' has no command %q; %s", command.CommandPath(), args[0], help)
-	if near := command.SuggestionsFor(args[0]); len(near) > 0 {
-		message = fmt.Sprintf("'%s' has no command %q; did you mean %s?", command.CommandPath(), args[0], strings.Join(near, " or "))
-	}
-	return exit.Usagef("%s", message)
-}
-
 // NeedArguments requires at least one argument. what names it in the error.
 func NeedArguments(what string) cobra.PositionalArgs {
 	return func(command *cobra.Command, args []string) error {
@@ -56,6 +43,9 @@ func NeedArguments(what string) cobra.PositionalArgs {
 
 // OneGroup requires exactly one group argument.
 func OneGroup(command *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return exit.Usagef("'%s' needs one group; %s; see '%[1]s --help'", command.CommandPath(), findGroups)
+	}
 	return NeedOne("group", command, args)
 }
 

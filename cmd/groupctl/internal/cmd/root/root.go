@@ -28,7 +28,12 @@ import (
 // NewCommand returns the root command with all subcommands. Use [Run] to execute it.
 func NewCommand(s *session.Session) *cobra.Command {
 	root := cmdline.NewParent("groupctl", "Inspect the leaders, elections and consumer groups of a Kafka cluster")
-	root.Long = `groupctl inspects the leaders, elections and consumer groups of a Kafka cluster:
+	root.Long = `groupctl inspects the leaders, elections and consumer groups of a Kafka cluster. Start with:
+
+  groupctl -b HOST:PORT group list --lag      which groups are behind, empty or rebalancing?
+  groupctl -b HOST:PORT group explain GROUP   why?
+
+The commands, by purpose:
 
   cluster, topic  show the controller quorum, the brokers and the partition leaders
   group, offsets  show a group's coordinator, leader, members, lag and history; reset its
@@ -67,7 +72,8 @@ Flags can also be set in the environment (GROUPCTL_TIMEOUT for --timeout) or in 
 
 'groupctl completion bash' (or zsh, fish, powershell) prints a shell completion script for
 commands, flags, groups and topics.`
-	root.Example = `  groupctl -b localhost:9092 group describe orders
+	root.Example = `  groupctl -b localhost:9092 group list --lag
+  groupctl -b localhost:9092 group describe orders
   groupctl -b localhost:9092 -o json cluster controller
   groupctl -b broker:9093 --tls-ca ca.pem --tls --sasl scram-sha-512 --user ops --password-file secret topic leaders
   groupctl --config client.properties cluster brokers`
