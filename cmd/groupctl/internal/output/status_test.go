@@ -25,3 +25,17 @@ func TestStatusIsThrottledAndErased(t *testing.T) {
 		}
 	})
 }
+
+func TestStatusTicksWithinTheTerminal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var terminal strings.Builder
+		status := &Status{w: &terminal, updated: time.Now(), columns: 5}
+		stop := status.Tick(time.Duration.String)
+		time.Sleep(1200 * time.Millisecond)
+		stop()
+		time.Sleep(time.Second)
+		if want := "\r500m\r1s  \r    \r"; terminal.String() != want {
+			t.Errorf("got %q, want %q", terminal.String(), want)
+		}
+	})
+}

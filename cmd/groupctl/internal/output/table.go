@@ -28,12 +28,14 @@ type Table struct {
 	optional map[string]string
 	// wide disables omitting columns and truncating cells.
 	wide bool
+	// columns is the width of the terminal, or 0 if the output is not one.
+	columns int
 }
 
 // WriteTable calls fill to add rows, and writes the result to w. wide selects -o wide.
 func WriteTable(w io.Writer, wide bool, fill func(*Table)) error {
 	buffered := bufio.NewWriter(w)
-	t := &Table{w: buffered, wide: wide}
+	t := &Table{w: buffered, wide: wide, columns: terminalColumns(w)}
 	fill(t)
 	t.flush()
 	return buffered.Flush() // also returns earlier write errors

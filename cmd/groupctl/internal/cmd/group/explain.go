@@ -2,6 +2,7 @@ package group
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/signal"
 	"slices"
@@ -77,7 +78,10 @@ DESCRIBE_CONFIGS on the topics and on __consumer_offsets.`,
 		if !from.At.Before(now) {
 			return cmdline.NotPast(since)
 		}
-		how := inspect.Explaining{For: duration, Since: now.Sub(from.At), Limits: explain.Limits{StallAfter: stallAfter}, Timeline: html != ""}
+		how := inspect.Explaining{For: duration, Since: now.Sub(from.At), Timeline: html != ""}
+		if command.Flags().Changed("stall-after") { // also if the environment or a profile set it
+			how.Limits.StallAfter = stallAfter
+		}
 		for _, path := range events {
 			if _, err := os.Stat(path); err != nil && path != textfile.Stdin {
 				return exit.Usagef("cannot read --events: %v", err)
@@ -103,6 +107,8 @@ DESCRIBE_CONFIGS on the topics and on __consumer_offsets.`,
 		var seen inspect.Answer[explain.Diagnosis]
 		err = session.Run(command, s, session.Query[explain.Diagnosis]{
 			Inspect: func(ctx context.Context, in *inspect.Inspector) (inspect.Answer[explain.Diagnosis], error) {
+				stop := output.NewStatus(s.Stderr).Tick(func(elapsed time.Duration) string { return explainStatus(how, elapsed) })
+				defer stop()
 				reply, err := in.Explain(ctx, args[0], how)
 				reply.Warnings = append(reply.Warnings, files.warnings...)
 				seen = reply
@@ -123,6 +129,20 @@ DESCRIBE_CONFIGS on the topics and on __consumer_offsets.`,
 		return err
 	}
 	return command
+}
+
+// explainStatus returns the status line of a diagnosis that has run for the given time.
+func explainStatus(how inspect.Explaining, elapsed time.Duration) string {
+	select {
+	case <-how.Stop:
+		return "groupctl: finishing the diagnosis; Ctrl-C exits now"
+	default:
+	}
+	elapsed = elapsed.Truncate(time.Second)
+	if elapsed >= how.For {
+		return fmt.Sprintf("groupctl: finishing the diagnosis, %v so far", elapsed)
+	}
+	return fmt.Sprintf("groupctl: polling the group, %v of %v; Ctrl-C shows the diagnosis so far", elapsed, how.For)
 }
 
 // withGracePeriod returns a context that is canceled the given time after parent, or on a second

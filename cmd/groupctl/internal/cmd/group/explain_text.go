@@ -11,9 +11,6 @@ import (
 	"github.com/groupkit/groupkit/inspect/explain"
 )
 
-// textWidth is the column at which a diagnosis wraps.
-const textWidth = 88
-
 // diagnosisText prints a diagnosis as paragraphs rather than columns.
 func diagnosisText(t *output.Table, d explain.Diagnosis) {
 	short := func(text string) string { return text }
@@ -29,21 +26,21 @@ func diagnosisText(t *output.Table, d explain.Diagnosis) {
 		state = "state unknown"
 	}
 	lasted := strings.Replace(d.To.Sub(d.From).Round(time.Second).String(), "m0s", "m", 1)
-	t.Row(fmt.Sprintf("%s: %s%s; %s seen in %s", output.Name(d.Group), output.Printable(state), members, output.Count(d.Rebalances, "rebalance"), lasted))
+	t.Line("", fmt.Sprintf("%s: %s%s; %s seen in %s", output.Name(d.Group), output.Printable(state), members, output.Count(d.Rebalances, "rebalance"), lasted))
 	accounts(t, d)
 	for i, v := range d.Verdicts {
 		t.Gap()
-		t.Row(fmt.Sprintf("%d. %s (%s%s)", i+1, strings.ToUpper(causeText(v.Cause)), v.Sure, shares(v, d.Rebalances)))
-		paragraph(t, "   ", "   ", short(v.Says))
+		t.Line(fmt.Sprintf("%d. ", i+1), fmt.Sprintf("%s (%s%s)", strings.ToUpper(causeText(v.Cause)), v.Sure, shares(v, d.Rebalances)))
+		t.Paragraph("   ", "   ", short(v.Says))
 		for _, e := range v.Evidence {
-			paragraph(t, fmt.Sprintf("   %s  ", output.Clock(e.At, "")), "              ", short(e.Text))
+			t.Paragraph(fmt.Sprintf("   %s  ", output.Clock(e.At, "")), "              ", short(e.Text))
 		}
-		paragraph(t, "   → ", "     ", short(v.Do))
+		t.Paragraph("   → ", "     ", short(v.Do))
 	}
 	if len(d.Unknown) > 0 {
 		t.Gap()
 		for _, u := range d.Unknown {
-			paragraph(t, "not seen: ", "          ", short(u))
+			t.Paragraph("not seen: ", "          ", short(u))
 		}
 	}
 }
@@ -51,12 +48,19 @@ func diagnosisText(t *output.Table, d explain.Diagnosis) {
 // quoted matches a quoted name in the text of a diagnosis.
 var quoted = regexp.MustCompile(`"[^"\\\s]+"`)
 
-// shortNames returns a function that shortens the member IDs in a diagnosis, as tables do.
+// uuidLength is the length of a UUID as text.
+const uuidLength = 36
+
+// shortNames returns a function that shortens the member IDs in a diagnosis, as tables do, and the
+// client IDs that contain a UUID.
 func shortNames(d explain.Diagnosis) func(text string) string {
 	var ids []string
 	for _, v := range d.Verdicts {
 		for _, m := range v.Members {
 			ids = append(ids, m.ID)
+			if len(m.ClientID) > uuidLength {
+				ids = append(ids, m.ClientID)
+			}
 		}
 	}
 	who := output.ShortIDs(ids)
@@ -94,7 +98,7 @@ func accounts(t *output.Table, d explain.Diagnosis) {
 	if !severalCauses || d.Rebalances == 0 {
 		return
 	}
-	line := func(n int, what string) { t.Row(fmt.Sprintf("%6d  %s", n, what)) }
+	line := func(n int, what string) { t.Line(fmt.Sprintf("%6d  ", n), what) }
 	for _, a := range d.Accounts {
 		switch {
 		case a.AutoBalance > 0:
@@ -111,19 +115,3 @@ func accounts(t *output.Table, d explain.Diagnosis) {
 }
 
 func causeText(c explain.Cause) string { return strings.ReplaceAll(string(c), "-", " ") }
-
-// paragraph wraps text at textWidth. first and other indent the first and the remaining lines.
-func paragraph(t *output.Table, first, other, text string) {
-	line, indent := "", first
-	for _, word := range strings.Fields(output.Printable(text)) {
-		if line != "" && len(indent)+len(line)+1+len(word) > textWidth {
-			t.Row(indent + line)
-			line, indent = "", other
-		}
-		if line != "" {
-			line += " "
-		}
-		line += word
-	}
-	t.Row(indent + line)
-}

@@ -1,0 +1,40 @@
+package output
+
+import "strings"
+
+// textWidth is the column at which paragraphs wrap, unless the terminal is narrower.
+const textWidth = 88
+
+// Paragraph adds text as wrapped rows, and escapes its control characters. first and other indent the
+// first and the remaining rows.
+func (t *Table) Paragraph(first, other, text string) {
+	width := textWidth
+	if t.columns > 0 {
+		width = min(width, t.columns)
+	}
+	t.wrap(first, other, Printable(text), width)
+}
+
+// Line adds escaped text as one row, which wraps only if the terminal is too narrow for it.
+func (t *Table) Line(prefix, text string) {
+	if t.columns == 0 || displayWidth(prefix+text) <= t.columns {
+		t.Row(prefix + text)
+		return
+	}
+	t.wrap(prefix, strings.Repeat(" ", len(prefix)), text, t.columns)
+}
+
+// wrap never splits a word, so that names can be copied. It counts bytes, which are never fewer than
+// the columns that they fill.
+func (t *Table) wrap(first, other, text string, width int) {
+	line, separator := first, ""
+	for _, word := range strings.Fields(text) {
+		if separator != "" && len(line+separator+word) > width {
+			t.Row(line)
+			line, separator = other, ""
+		}
+		line += separator + word
+		separator = " "
+	}
+	t.Row(line)
+}

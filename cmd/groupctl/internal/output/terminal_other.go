@@ -1,0 +1,8 @@
+//go:build !linux && !darwin
+
+package output
+
+import "os"
+
+// reportedColumns returns 0, because package syscall cannot read a terminal's width here.
+func reportedColumns(*os.File) int { return 0 }
