@@ -3259,3 +3259,12 @@ func TestAPIOf_be254bb6(t *testing.T) {
 	tagged(t, *new(explain.MemberEvent), "Level", "json:\"level,omitempty\"")
 	tagged(t, *new(explain.Said), "Level", "json:\"level,omitempty\"")
 }
+
+func TestAPIOf_aacd1e87(t *testing.T) {
+	same[explain.CheckKind](t, "explain.CheckAssignment", explain.CheckAssignment, "assignment")
+	same[explain.CheckKind](t, "explain.CheckHistory", explain.CheckHistory, "history")
+	same[explain.CheckKind](t, "explain.CheckMetadata", explain.CheckMetadata, "metadata")
+	same[explain.CheckKind](t, "explain.CheckOffsets", explain.CheckOffsets, "offsets")
+	same[explain.Cause](t, "explain.InvalidAssignment", explain.InvalidAssignment, "invalid-assignment")
+	same[explain.Cause](t, "explain.OffsetsOutOfRange", explain.OffsetsOutOfRange, "offsets-out-of-range")
+}

@@ -72,6 +72,9 @@ func TestReleasedMetricsStillExist(t *testing.T) {
 		"groupkit_handler_wait_seconds": "topic",
 		"groupkit_members_needed":       "",
 		"groupkit_scale_limited":        "reason",
+
+		// Added in aacd1e87.
+		"groupkit_degraded": "",
 	} {
 		if got, found := labels[name]; !found || got != want {
 			t.Errorf("%s has the labels %q (found: %t), want %q", name, got, found, want)
