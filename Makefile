@@ -10,7 +10,7 @@ PLUGINS := plugin/otel plugin/prom
 # Modules whose code is checked.
 MODULES := . examples/stateful integration integration/browser simulate bench tools $(PLUGINS)
 
-.PHONY: help demo kafka playground test unit smoke extended race simulate compare compare-balance compat fuzz mutate integration full predict soak release-snapshot lint vet-platforms vulncheck bench bench-deploy bench-failure bench-skew bench-inspect bench-transact cost
+.PHONY: help demo kafka playground test unit smoke extended race simulate compare compare-balance compare-releases compat fuzz mutate integration full predict soak release-snapshot lint vet-platforms vulncheck bench bench-deploy bench-failure bench-skew bench-inspect bench-transact cost
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | expand -t 14
@@ -39,6 +39,7 @@ test: ## all unit tests, then the smoke test on a real Kafka; needs only Go and 
 
 extended: $(BIN)/gotestsum ## what CI runs after `make test`: the race detector, simulations and the other tests on a real Kafka
 	@$(MAKE) --no-print-directory -j2 race simulate
+	@$(MAKE) --no-print-directory compare-releases
 	@$(MAKE) --no-print-directory integration
 	@scripts/get-plugins.sh $(PLUGINS)
 	@scripts/slowest.sh
@@ -98,11 +99,15 @@ compare-balance: ## AutoBalance compared with the default assignor and a control
 	GOGC=400 go test $(TAGS) -count=1 -v -timeout 2h -run TestRandomWorkloadsWithRealMembers ./member/internal/autobalance -seed $(or $(SEED),1) -seeds $(or $(SEEDS),50)
 
 # The latest release.
-RELEASE := be254bb6
+RELEASE := aacd1e87
 
 compat: export GOGC ?= 400
 compat: ## the latest release's tests against the current code; PKG=./member selects packages, RUN=regexp tests, WORKERS= the tests run at a time
 	@go -C tools run ./compat -release $(RELEASE) -run '$(value RUN)' $(if $(WORKERS),-workers $(WORKERS)) $(PKG)
+
+compare-releases: export GOGC ?= 400
+compare-releases: ## random programs with the current code and the latest release; SEED= is the first seed, SEEDS= their number, RELEASES= selects releases
+	@go -C tools run ./programs -seed $(or $(SEED),1) -seeds $(or $(SEEDS),150) $(if $(WORKERS),-workers $(WORKERS)) $(if $(SUBJECT),-subject $(SUBJECT)) $(or $(RELEASES),$(RELEASE))
 
 fuzz: ## random tests and fuzz targets with new inputs, FUZZTIME=10s each; ONLY=regexp selects them by name, SEED= sets the first seed
 	FUZZTIME='$(FUZZTIME)' SEED='$(SEED)' scripts/fuzz.sh

@@ -62,7 +62,7 @@ func refactored(t *testing.T, skips string) config {
 	git("rm", "-r", "internal", "assign/internal", "assign/limit_test.go")
 	write("assign/limit.go", "package assign\nfunc Limit() int { return 2 }")
 	write("assign/current_test.go", "package assign\nvar TestKept int")
-	write(changelogFile, changelog)
+	write("CHANGELOG.md", sampleChangelog)
 	write(skipFile, skips)
 	return config{root: root, revision: "HEAD", tests: regexp.MustCompile(`^(Example|Test[^Z])`), timeout: time.Minute}
 }

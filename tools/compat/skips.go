@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/groupkit/groupkit/tools/internal/changelog"
 )
 
 const skipFile = "tools/compat/skips.txt"
@@ -84,14 +86,14 @@ func (s skip) validate(root string, old *release) error {
 	}
 	quote := quoted.FindStringSubmatch(s.reason)
 	if quote == nil {
-		return fmt.Errorf("invalid reason for the kind %s: give the sentence of %s that announces the change, in double quotes", s.kind, changelogFile)
+		return fmt.Errorf("invalid reason for the kind %s: give the sentence of %s that announces the change, in double quotes", s.kind, changelog.File)
 	}
-	unreleased, err := readChanges(root)
+	unreleased, err := changelog.Unreleased(root)
 	if err != nil {
 		return err
 	}
-	if !unreleased.contain(quote[1]) {
-		return fmt.Errorf("%s has no sentence %s under Unreleased: announce the change, and quote the whole sentence", changelogFile, s.reason)
+	if !unreleased.Contain(quote[1]) {
+		return fmt.Errorf("%s has no sentence %s under Unreleased: announce the change, and quote the whole sentence", changelog.File, s.reason)
 	}
 	return nil
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-const changelog = `# Changelog
+const sampleChangelog = `# Changelog
 
 ## Unreleased
 
@@ -44,7 +44,7 @@ func TestSkipsOfBehaviorQuoteTheChangelog(t *testing.T) {
 		{"unknown kind", `corrected-rule: "Limit returns 2."`, "invalid entry"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			err := readEntry(t, changelog, c.entry)
+			err := readEntry(t, sampleChangelog, c.entry)
 			if err == nil && c.wantErr == "" {
 				return
 			}
@@ -56,7 +56,7 @@ func TestSkipsOfBehaviorQuoteTheChangelog(t *testing.T) {
 }
 
 func TestSkipsOfBehaviorNeedTheUnreleasedSection(t *testing.T) {
-	err := readEntry(t, strings.ReplaceAll(changelog, "Unreleased", "0.2.0"), `announced: "Limit returns 2."`)
+	err := readEntry(t, strings.ReplaceAll(sampleChangelog, "Unreleased", "0.2.0"), `announced: "Limit returns 2."`)
 	if want := `no section Unreleased`; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("got error %v, want %q", err, want)
 	}
@@ -66,7 +66,7 @@ func TestSkipsOfBehaviorNeedTheUnreleasedSection(t *testing.T) {
 func readEntry(t *testing.T, changelog, entry string) error {
 	root := t.TempDir()
 	err := errors.Join(
-		writeFile(filepath.Join(root, changelogFile), []byte(changelog), 0o644),
+		writeFile(filepath.Join(root, "CHANGELOG.md"), []byte(sampleChangelog), 0o644),
 		writeFile(filepath.Join(root, skipFile), []byte("assign TestChanged "+entry), 0o644),
 	)
 	if err != nil {

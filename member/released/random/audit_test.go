@@ -1,0 +1,115 @@
+package random
+
+import (
+	"cmp"
+	"time"
+)
+
+// A result is what a user would see of a run.
+type result struct {
+	Traits   []string
+	Measures map[string]int // less is better; tools/programs defines them
+}
+
+// A trail says where a row can be found in Kafka after a run.
+type trail struct {
+	forwarded    bool
+	deadLettered bool
+	moved        bool // to the retry topic
+	awaitsRetry  bool // it is not committed there
+}
+
+func (r *run) trails() []trail {
+	trails := make([]trail, rows)
+	for _, record := range r.kafka.Records("out") {
+		trails[rowOf(record)].forwarded = true
+	}
+	for _, record := range r.kafka.Records("dead") {
+		trails[rowOf(record)].deadLettered = true
+	}
+	committed := r.kafka.Committed("g", retryTopic)
+	for _, record := range r.kafka.Records(retryTopic) {
+		trail := &trails[rowOf(record)]
+		trail.moved = true
+		trail.awaitsRetry = trail.awaitsRetry || record.Offset >= committed[record.Partition]
+	}
+	return trails
+}
+
+// audit checks and measures a run whose members have stopped.
+func (r *run) audit() result {
+	trails := r.trails()
+	for id, trail := range trails {
+		r.checkCommit(row(id), trail)
+	}
+	r.checkOrder(trails)
+	return result{Traits: r.traits(), Measures: r.measure(trails)}
+}
+
+func (r *run) isDropped(id row, t trail) bool {
+	return t.deadLettered || r.consumer.skippable[id].Load()
+}
+
+func (r *run) checkCommit(id row, t trail) {
+	committed, stored := r.committedAt[id], r.store.storedAt[id]
+	needsNoWrite := r.consumer.filters(id) || r.isDropped(id, t) || t.awaitsRetry
+	switch {
+	case committed.IsZero() || needsNoWrite:
+	case stored.IsZero():
+		r.t.Fatalf("row %d was committed, but never stored", id)
+	case stored.After(committed) && !t.moved:
+		r.t.Fatalf("row %d was committed %s before it was stored", id, stored.Sub(committed))
+	case r.style == forwarding && !t.forwarded:
+		r.t.Fatalf("row %d was committed without its output", id)
+	}
+}
+
+func (r *run) checkOrder(trails []trail) {
+	if r.style == deferred && !r.stateful { // its writes run concurrently
+		return
+	}
+	streams := r.partitions
+	if r.byKey {
+		streams = keys
+	}
+	newest := make([]row, streams)
+	for _, id := range r.store.order {
+		if trails[id].moved || r.isDropped(id, trails[id]) {
+			continue
+		}
+		stream := int(id) % streams
+		if id < newest[stream] {
+			r.t.Fatalf("got row %d after row %d, want the order of the input", id, newest[stream])
+		}
+		newest[stream] = id
+	}
+}
+
+func (r *run) measure(trails []trail) map[string]int {
+	var good, deadLettered, skipped int
+	var waited time.Duration
+	for id := range row(rows) {
+		if r.store.isBad(id) || r.store.isLate(id) || r.consumer.filters(id) {
+			continue
+		}
+		good++
+		stored := r.store.storedAt[id]
+		waited += cmp.Or(stored, r.store.began.Add(horizon)).Sub(r.producedAt[id])
+		isPassed := !r.committedAt[id].IsZero() && !trails[id].awaitsRetry
+		if trails[id].deadLettered {
+			deadLettered++
+		} else if isPassed && stored.IsZero() {
+			skipped++
+		}
+	}
+	return map[string]int{
+		"wait":          int(waited.Seconds()) / good,
+		"calls":         int(r.consumer.calls.Load()),
+		"writes":        r.store.writes,
+		"duplicates":    r.store.duplicates,
+		"dead-lettered": deadLettered,
+		"skipped":       skipped,
+		"unready":       int(r.unready.Seconds()),
+		"ended":         int(min(r.ended.Load(), 1)),
+	}
+}

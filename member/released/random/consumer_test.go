@@ -1,0 +1,153 @@
+package random
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member"
+)
+
+const (
+	retryDelay = 10 * time.Second
+	retryTopic = "in-g-retry-10000"
+)
+
+// A consumer is the user's code. All members of a run share it.
+type consumer struct {
+	program
+	store *store
+
+	calls      atomic.Int64      // of handlers that the member does not recognize as Each or Sink
+	skippable  [rows]atomic.Bool // OnFailure has returned Skip for the row
+	background sync.WaitGroup
+}
+
+func (c *consumer) config() member.Config {
+	cfg := member.Config{
+		Group: "g", Topics: []string{"in"}, DeadLetterTopic: "dead",
+		OnFailure: c.onFailure, Attempts: c.attempts, Concurrency: c.concurrency, StallTimeout: c.stallTimeout,
+	}
+	if c.stallTimeout > 0 {
+		cfg.OnStall = member.StallLeave
+	}
+	if c.backoff > 0 {
+		cfg.Backoff = func(int) time.Duration { return c.backoff }
+	}
+	if c.retryTopic {
+		cfg.RetryDelays = []time.Duration{retryDelay}
+	}
+	if c.byKey {
+		cfg.Order = member.ByKey
+	} else if !c.usesSink() {
+		cfg.MaxBatch = c.maxBatch
+	}
+	return cfg
+}
+
+func (c *consumer) onFailure(ctx context.Context, f member.Failure) member.Decision {
+	recognizesRows := c.policy == deadLetterRows || c.policy == skipRows
+	if recognizesRows && !errors.Is(f.Err, errRow) {
+		return member.Retry
+	}
+	switch c.policy {
+	case permanent:
+		return member.DeadLetterPermanent(ctx, f)
+	case deadLetterRows, deadLetterAll:
+		return member.DeadLetter
+	case skipRows, skipAll:
+		for _, r := range f.Records {
+			c.skippable[rowOf(r)].Store(true)
+		}
+		return member.Skip
+	case stopPartition:
+		return member.StopPartition
+	}
+	return member.StopMember
+}
+
+func (c *consumer) run(ctx context.Context, m *member.Member) error {
+	handle := c.handler(m)
+	if !c.stateful {
+		return m.RunUntil(ctx, handle)
+	}
+	return m.RunPartitions(ctx, func(context.Context, member.Partition) (member.PartitionHandler, error) {
+		return partitionHandler(handle), nil
+	})
+}
+
+func (c *consumer) handler(m *member.Member) member.Handler {
+	toSink := member.Sink(member.SinkConfig{MaxRecords: c.maxBatch}, c.store.write)
+	switch c.style {
+	case sink:
+		return toSink
+	case timedSink:
+		return c.wrap(toSink)
+	case filteredSink:
+		return c.wrap(func(ctx context.Context, records []*kgo.Record) error {
+			return toSink(ctx, slices.DeleteFunc(records, func(r *kgo.Record) bool { return c.filters(rowOf(r)) }))
+		})
+	case each:
+		return member.Each(c.store.writeOne)
+	case checkpointed, flushed:
+		return c.wrap(c.writeAndFinish)
+	case deferred:
+		return c.wrap(c.writeLater)
+	case forwarding:
+		return member.Each(func(ctx context.Context, r *kgo.Record) error {
+			if err := c.store.writeOne(ctx, r); err != nil {
+				return err
+			}
+			return m.Produce(ctx, &kgo.Record{Topic: "out", Value: r.Value})
+		})
+	}
+	return c.wrap(c.store.write)
+}
+
+func (c *consumer) filters(r row) bool { return c.style == filteredSink && r%7 == 0 }
+
+// wrap counts calls, and applies the program's timeout.
+func (c *consumer) wrap(next member.Handler) member.Handler {
+	return func(ctx context.Context, records []*kgo.Record) error {
+		c.calls.Add(1)
+		if c.timeout == 0 {
+			return next(ctx, records)
+		}
+		ctx, cancel := context.WithTimeout(ctx, c.timeout)
+		defer cancel()
+		return next(ctx, records)
+	}
+}
+
+func (c *consumer) writeAndFinish(ctx context.Context, records []*kgo.Record) error {
+	if err := member.Each(c.store.writeOne)(ctx, records); err != nil {
+		return err
+	}
+	if c.style == checkpointed {
+		return c.store.work(ctx, 500*time.Millisecond)
+	}
+	return c.store.work(ctx, time.Duration(len(records))*c.latency)
+}
+
+func (c *consumer) writeLater(ctx context.Context, records []*kgo.Record) error {
+	ack := member.Defer(ctx)
+	c.background.Go(func() { ack.Done(c.store.write(ack.Context(), records)) })
+	return nil
+}
+
+type partitionHandler member.Handler
+
+func (partitionHandler) Start(context.Context, member.FencingToken) (int64, error) {
+	return member.Committed, nil
+}
+
+func (handle partitionHandler) Handle(ctx context.Context, records []*kgo.Record) error {
+	return handle(ctx, records)
+}
+
+func (partitionHandler) Close(context.Context, error) error { return nil }

@@ -1,0 +1,153 @@
+package random
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+)
+
+// A style is how the handler reaches the destination.
+type style string
+
+const (
+	sink         style = "sink"
+	filteredSink style = "filtered-sink"
+	timedSink    style = "timed-sink" // behind a wrapper with a timeout
+	batch        style = "batch"
+	each         style = "each"
+	checkpointed style = "checkpointed-each" // its wrapper takes a fixed time
+	flushed      style = "flushed-each"      // its wrapper takes time for each record
+	deferred     style = "defer"
+	forwarding   style = "produce"
+)
+
+// A policy is the program's OnFailure.
+type policy string
+
+const (
+	permanent      policy = "permanent"        // DeadLetterPermanent, and bad rows are marked
+	deadLetterRows policy = "dead-letter-rows" // it recognizes bad rows, and retries other errors
+	skipRows       policy = "skip-rows"        // likewise
+	deadLetterAll  policy = "dead-letter-all"
+	skipAll        policy = "skip-all"
+	stopPartition  policy = "stop-partition"
+	stopMember     policy = "stop-member"
+)
+
+// A fault is a way in which the destination misbehaves.
+type fault string
+
+const (
+	oneBadRow   fault = "one-bad-row"
+	someBadRows fault = "some-bad-rows" // 1%
+	manyBadRows fault = "many-bad-rows" // 5%
+	badRun      fault = "bad-run"       // 60 consecutive rows
+	lateRows    fault = "late-rows"     // 1% are rejected for their first 3 s, as if their parent row were missing
+	outage      fault = "outage"        // for a minute
+	shardDown   fault = "shard-down"    // likewise, for every other partition
+	quota       fault = "quota"         // two writes per second, in bursts of five
+	flaky       fault = "flaky"         // a fifth of the writes fail
+	sizeLimit   fault = "size-limit"    // 80 rows per write
+	slowdowns   fault = "slowdowns"     // everything takes four times as long for half of the time
+)
+
+// A change happens to the group while it consumes.
+type change string
+
+const (
+	steady  change = "none"
+	join    change = "join"
+	deploy  change = "deploy"  // a member joins, and then the first shuts down
+	restart change = "restart" // the other way round
+)
+
+// A program is everything that a seed decides. Zero values select the library's defaults.
+type program struct {
+	style    style
+	byKey    bool
+	stateful bool          // RunPartitions
+	timeout  time.Duration // of a wrapper
+	maxBatch int
+
+	policy       policy
+	retryTopic   bool
+	attempts     int
+	backoff      time.Duration // constant
+	concurrency  int
+	stallTimeout time.Duration // with StallLeave
+
+	partitions int
+	live       bool // otherwise all records are a backlog
+	change     change
+	changeAt   time.Duration
+
+	faults   []fault
+	outageAt time.Duration
+	latency  time.Duration
+}
+
+func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
+
+func draw(r *rand.Rand) program {
+	p := program{
+		style:        pick(r, sink, sink, sink, sink, filteredSink, timedSink, batch, each, checkpointed, checkpointed, flushed, flushed, deferred, forwarding),
+		maxBatch:     pick(r, 100, 1000, 10_000),
+		policy:       pick(r, permanent, permanent, permanent, deadLetterRows, deadLetterRows, skipRows, deadLetterAll, skipAll, stopPartition, stopMember),
+		attempts:     pick(r, 0, 0, 1, 3),
+		backoff:      pick(r, 0, 0, 0, 200*time.Millisecond, 2*time.Second),
+		concurrency:  pick(r, 0, 0, 0, 2),
+		stallTimeout: pick(r, 0, 3*time.Second, time.Minute),
+		partitions:   pick(r, 1, 6, 24),
+		live:         pick(r, true, false),
+		change:       pick(r, steady, steady, steady, join, deploy, restart),
+		changeAt:     pick(r, 5*time.Second, 30*time.Second),
+		outageAt:     pick(r, 0, 0, 10*time.Second),
+		latency:      pick(r, 2*time.Millisecond, 20*time.Millisecond, 200*time.Millisecond),
+	}
+	p.byKey = r.IntN(6) == 0
+	p.retryTopic = r.IntN(4) == 0
+	allowsState := !p.usesSink() && !p.byKey && !p.retryTopic
+	p.stateful = allowsState && r.IntN(4) == 0
+
+	for range pick(r, 1, 2) {
+		p.faults = append(p.faults, pick(r, oneBadRow, someBadRows, manyBadRows, badRun, lateRows, outage, shardDown, quota, flaky, sizeLimit, slowdowns))
+	}
+	switch p.style {
+	case timedSink:
+		p.timeout = pick(r, time.Second, 10*time.Second)
+	case checkpointed, flushed: // the member sizes their calls by time
+		p.timeout = pick(r, 0, 10*time.Second)
+		p.faults[0] = pick(r, p.faults[0], slowdowns)
+	}
+	return p
+}
+
+func (p program) usesSink() bool {
+	return p.style == sink || p.style == filteredSink || p.style == timedSink
+}
+
+func (p program) has(f fault) bool { return slices.Contains(p.faults, f) }
+
+// traits describes the program. The known differences in tools/programs select programs by these.
+func (p program) traits() []string {
+	traits := slices.Concat(
+		trait("style", p.style), trait("by-key", p.byKey), trait("stateful", p.stateful), trait("timeout", p.timeout), trait("batch", p.maxBatch),
+		trait("policy", p.policy), trait("retry-topic", p.retryTopic), trait("attempts", p.attempts), trait("backoff", p.backoff),
+		trait("concurrency", p.concurrency), trait("stall", p.stallTimeout),
+		trait("partitions", p.partitions), trait("live", p.live), trait("change", p.change), trait("latency", p.latency),
+	)
+	for _, f := range p.faults {
+		traits = append(traits, trait("fault", f)...)
+	}
+	return traits
+}
+
+// trait returns nothing for a zero value.
+func trait[T comparable](name string, value T) []string {
+	var zero T
+	if value == zero {
+		return nil
+	}
+	return []string{fmt.Sprintf("%s=%v", name, value)}
+}

@@ -1,0 +1,105 @@
+// Programs runs the random programs of member/released/random against the checkout and against earlier
+// releases, and fails if a user would be worse off after the upgrade.
+//
+//	make compare-releases SEED=1001 SEEDS=500 RELEASES='aacd1e87 be254bb6'
+//
+// measures.go says what counts as worse, and known.go lists the differences that are intended.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"syscall"
+
+	"golang.org/x/sync/errgroup"
+)
+
+type config struct {
+	subject  string
+	releases []string
+	seed     int
+	seeds    int
+	workers  int
+}
+
+func main() {
+	log.SetFlags(0)
+	var c config
+	flag.StringVar(&c.subject, "subject", checkout, "a release to judge instead of the checkout")
+	flag.IntVar(&c.seed, "seed", 1, "the first seed")
+	flag.IntVar(&c.seeds, "seeds", 100, "the number of seeds")
+	flag.IntVar(&c.workers, "workers", runtime.GOMAXPROCS(0), "the number of programs that run at a time")
+	flag.Parse()
+	c.releases = flag.Args()
+	if len(c.releases) == 0 || c.seed < 0 || c.seeds < 1 || c.workers < 1 {
+		log.Fatal("name at least one release, and use positive numbers for -seed, -seeds and -workers")
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if err := check(ctx, c); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func check(ctx context.Context, c config) error {
+	root, err := filepath.Abs("..")
+	if err != nil {
+		return err
+	}
+	scratch, err := os.MkdirTemp("", "programs-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(scratch)
+	var versions []version
+	for _, name := range slices.Concat([]string{c.subject}, c.releases) {
+		v, err := build(ctx, root, scratch, name)
+		if err != nil {
+			return err
+		}
+		versions = append(versions, v)
+	}
+
+	outcomes := make([]outcome, c.seeds)
+	var workers errgroup.Group
+	workers.SetLimit(c.workers)
+	for i := range outcomes {
+		workers.Go(func() error {
+			outcomes[i] = compareAll(c.seed+i, versions[0], versions[1:])
+			if ctx.Err() == nil {
+				fmt.Print(outcomes[i])
+			}
+			return ctx.Err()
+		})
+	}
+	if err := workers.Wait(); err != nil {
+		return err
+	}
+	return summarize(outcomes, c.releases)
+}
+
+// summarize prints a line for each release, and returns an error unless the upgrade is safe.
+func summarize(outcomes []outcome, releases []string) error {
+	passed := true
+	for i, release := range releases {
+		counts := make(map[verdict]int)
+		for _, o := range outcomes {
+			counts[o.comparisons[i].verdict()]++
+		}
+		fmt.Printf("%d programs against %s: %d worse, %d with known differences, %d better, %d failed\n",
+			len(outcomes), release, counts[worse], counts[knownWorse], counts[better], counts[failed])
+		passed = passed && counts[worse]+counts[failed] == 0
+	}
+	if !passed {
+		return errors.New("restore the released behavior, or list an intended change in tools/programs/known.go")
+	}
+	return nil
+}

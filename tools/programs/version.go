@@ -1,0 +1,98 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+)
+
+const (
+	checkout = "checkout"
+
+	archives        = "simulate/testdata/versions"
+	programsPackage = "./member/released/random"
+	unreleasedFile  = "unreleased_test.go"
+)
+
+// A version is the programs, built against a release or the checkout.
+type version struct {
+	name string
+	run  func(seed int) (result, error)
+}
+
+// A result is the output of one run.
+type result struct {
+	Traits   []string
+	Measures measurements
+}
+
+func build(ctx context.Context, root, scratch, name string) (version, error) {
+	source := root
+	if name != checkout {
+		source = filepath.Join(root, ".cache/releases", name) // a fixed path lets Go cache the build
+		if err := unpack(ctx, root, name, source); err != nil {
+			return version{}, err
+		}
+	}
+	binary := filepath.Join(scratch, name+".test")
+	_, err := command(ctx, "go", "-C", source, "test", "-c", "-vet=off", "-tags=synctests", "-o", binary, programsPackage)
+	if err != nil {
+		return version{}, fmt.Errorf("building the programs against %s: %w", name, err)
+	}
+	run := func(seed int) (result, error) { return runProgram(ctx, binary, seed) }
+	return version{name: name, run: run}, nil
+}
+
+// unpack makes dir a module with a release's library, and the checkout's programs and dependencies.
+func unpack(ctx context.Context, root, release, dir string) error {
+	archive := filepath.Join(root, archives, release+".tar.gz")
+	if _, err := os.Stat(archive); err != nil {
+		return fmt.Errorf("unknown release %q: choose one from %s", release, archives)
+	}
+	if err := os.RemoveAll(dir); err != nil {
+		return err
+	}
+	programs := filepath.Join(dir, programsPackage)
+	if err := os.CopyFS(programs, os.DirFS(filepath.Join(root, programsPackage))); err != nil {
+		return err
+	}
+	if err := os.RemoveAll(filepath.Join(programs, unreleasedFile)); err != nil {
+		return err
+	}
+	if _, err := command(ctx, "cp", filepath.Join(root, "go.mod"), filepath.Join(root, "go.sum"), dir); err != nil {
+		return err
+	}
+	_, err := command(ctx, "tar", "-xzf", archive, "-C", dir)
+	return err
+}
+
+func runProgram(ctx context.Context, binary string, seed int) (result, error) {
+	output, err := command(ctx, binary, "-test.run=^TestProgram$", "-test.cpu=1", "-test.timeout=5m", "-seed", strconv.Itoa(seed))
+	if err != nil {
+		return result{}, err
+	}
+	_, line, _ := bytes.Cut(output, []byte("RESULT "))
+	var r result
+	if err := json.NewDecoder(bytes.NewReader(line)).Decode(&r); err != nil {
+		return result{}, fmt.Errorf("reading the result in %q: %w", output, err)
+	}
+	for _, m := range measures {
+		if _, ok := r.Measures[m.name]; !ok {
+			return result{}, fmt.Errorf("the result %q lacks the measure %s", output, m.name)
+		}
+	}
+	return r, nil
+}
+
+func command(ctx context.Context, name string, args ...string) ([]byte, error) {
+	output, err := exec.CommandContext(ctx, name, args...).CombinedOutput()
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w\n%s", filepath.Base(name), err, output)
+	}
+	return output, nil
+}
