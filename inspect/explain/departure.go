@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -154,7 +155,7 @@ func (c departureClassifier) classify(d *departure) {
 	if c.loggedEviction(d) || c.wasAssigning(d) || c.classifyByCommits(d) {
 		return
 	}
-	if d.successor != nil && !c.outlived(d) {
+	if d.successor != nil && !c.outlived(d) && c.mayHaveExpired(d) {
 		d.kind, d.confidence = departureExpired, Likely
 		d.addEvidence(r.at, r.source, fmt.Sprintf("%s went away after a member of the same name had joined: it did not leave, so its session expired", memberName(d.member.MemberRef)))
 		return
@@ -233,6 +234,21 @@ func (c departureClassifier) outlived(d *departure) bool {
 	}
 	times := c.commitTimes(d.member, d.rebalance)
 	return len(times) > 0 && times[len(times)-1].After(d.successor.at.Add(2*time.Second))
+}
+
+// mayHaveExpired reports whether a member with a successor can have been silent for a whole session.
+// A crashed process restarts early in its session, so a brief overlap suggests a graceful replacement.
+func (c departureClassifier) mayHaveExpired(d *departure) bool {
+	var alive time.Time
+	if d.began != nil {
+		alive = d.began.at
+	}
+	if commits := c.commitTimes(d.member, d.successor); len(commits) > 0 {
+		alive = commits[len(commits)-1]
+	}
+	session := cmp.Or(c.sessionOf(d.member), defaultSession)
+	wasSilent := d.rebalance.at.Sub(alive) >= session*8/10
+	return wasSilent && d.rebalance.apart(d.successor) > defaultHeartbeat
 }
 
 func (d *departure) addEvidence(at time.Time, source Source, text string) {

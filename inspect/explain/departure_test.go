@@ -31,3 +31,25 @@ func TestStaticMemberSessionExpiry(t *testing.T) {
 		})
 	}
 }
+
+func TestDepartureAfterAKIP848SuccessorJoined(t *testing.T) {
+	old, next := ofKIP848(member("a-1", 0)), ofKIP848(member("a-2"))
+	old.SessionTimeout, next.SessionTimeout = 0, 0
+	for _, test := range []struct {
+		name         string
+		joined, left float64 // the successor joins at 100
+		commits      []Observation
+		want         Cause
+	}{
+		{"it closes at once", 1, 102, nil, Fine},
+		{"it lived for less than a session", 95, 110, nil, Fine},
+		{"it committed less than a session ago", 1, 110, commits(95, 95, 1, 0), Fine},
+		{"it was silent for a session", 1, 140, commits(95, 95, 1, 0), SessionExpired},
+	} {
+		other := ofKIP848(member("b-1", 1))
+		seen := append(test.commits, logged(0, 1, other), logged(test.joined, 2, old, other), logged(100, 3, old, next, other), logged(test.left, 4, next, other))
+		if got := Diagnose("g", seen, Limits{}).Verdicts[0]; got.Cause != test.want {
+			t.Errorf("%s: got %+v, want %s", test.name, got, test.want)
+		}
+	}
+}
