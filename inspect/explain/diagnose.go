@@ -386,3 +386,7 @@ func listUnknown(h *history) []string {
 	}
 	return missing
 }
+
+// followWithin is the longest time between the two rebalances of a cooperative
+// change.
+const followWithin = 15 * time.Second

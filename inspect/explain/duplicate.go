@@ -20,7 +20,7 @@ func detectDuplicates(h *history) []*finding {
 	var last time.Time
 	isFenced := false // KIP-848 rejects the newer process instead
 	for _, o := range h.events {
-		out, rejected := strings.Contains(o.Said.Error, "FENCED_INSTANCE_ID"), strings.Contains(o.Said.Error, "UNRELEASED_INSTANCE_ID")
+		out, rejected := strings.Contains(o.Said.kafkaError(), "FENCED_INSTANCE_ID"), strings.Contains(o.Said.kafkaError(), "UNRELEASED_INSTANCE_ID")
 		if !out && !rejected {
 			continue
 		}

@@ -30,7 +30,7 @@ type MemberEvent struct {
 	// Generation is the generation of the event, 0 if it is not known.
 	Generation int32 `json:"generation,omitempty"`
 	// Error is the error message, or empty. The analysis recognizes Kafka error names in it, such
-	// as UNKNOWN_MEMBER_ID.
+	// as UNKNOWN_MEMBER_ID, unless the event reports a failure of the application's own code.
 	Error string `json:"error,omitempty"`
 	// Protocol is the name of the assignor. Topics are what the member subscribes to.
 	Protocol string   `json:"protocol,omitempty"`
@@ -127,7 +127,7 @@ func (s *MemberEvent) isLoss() bool {
 
 // isAnalyzed reports whether a detector uses the event.
 func (s *MemberEvent) isAnalyzed() bool {
-	return membershipKinds[s.Kind] || s.isAboutPartition() || hasMembershipError(s.Error)
+	return membershipKinds[s.Kind] || s.isAboutPartition() || hasMembershipError(s.kafkaError())
 }
 
 // isRelevant reports whether a diagnosis can use the event. Without a member's name, it can use a
@@ -137,7 +137,7 @@ func (s *MemberEvent) isRelevant(namesGroup bool) bool {
 		return s.isAnalyzed() || s.isWarning()
 	}
 	isOnlyQuoted := s.isWarning() && !s.isAnalyzed()
-	return hasMembershipError(s.Error) || (namesGroup && isOnlyQuoted)
+	return hasMembershipError(s.kafkaError()) || (namesGroup && isOnlyQuoted)
 }
 
 func (s *MemberEvent) namesMember() bool {
@@ -156,6 +156,17 @@ func (s *MemberEvent) isAboutPartition() bool {
 // repeats reports whether two events in a partition are of the same kind, and begin at the same record or at none.
 func (s *MemberEvent) repeats(other *MemberEvent) bool {
 	return s.Kind == other.Kind && s.Offset == other.Offset && (s.Records > 0) == (other.Records > 0)
+}
+
+// kafkaError returns the event's error, or "" if it comes from the application's assignor, handler or
+// Lead function. Such an error can have any text, including Kafka's errors about another group.
+func (s *MemberEvent) kafkaError() string {
+	switch s.Kind {
+	case eventFallback, eventPlanned, eventIsolated, eventHandlerFailed, eventPartitionStopped,
+		"vetoed", "lead-failed", "lead-returned", "load-unknown", "skipped", "retry-later", "dead-lettered":
+		return ""
+	}
+	return s.Error
 }
 
 // hasMembershipError reports whether text names a Kafka error about membership.
@@ -196,4 +207,12 @@ func nameIn(id string) string {
 		}
 	}
 	return name
+}
+
+func refOf(s MemberEvent) watch.MemberRef {
+	ref := watch.MemberRef{ID: s.Member, ClientID: s.ClientID, Host: s.Host}
+	if s.Instance != "" {
+		ref.Instance = &s.Instance
+	}
+	return ref
 }

@@ -141,3 +141,10 @@ func upperFirst(s string) string {
 	}
 	return s
 }
+
+func plural(n int, singular, more string) string {
+	if n == 1 {
+		return singular
+	}
+	return more
+}
