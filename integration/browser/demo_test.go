@@ -33,6 +33,24 @@ func TestDemoAsWebAssembly(t *testing.T) {
 	}
 }
 
+func TestDemoButtonsKeepTheirLabelsWhole(t *testing.T) {
+	const broken = `[...document.querySelectorAll('.switches button')].filter(button => {
+		const label = document.createRange()
+		label.selectNodeContents(button)
+		const overflows = button.getBoundingClientRect().left < button.parentNode.getBoundingClientRect().left - 1
+		return label.getClientRects().length > 1 || overflows
+	}).map(button => button.ariaLabel)`
+	tab := open(t, startDemo(t))
+	tab.waitFor("the members' buttons", `document.querySelector('.switches button') != null`)
+	eval[chromedp.Void](tab, `document.body.style.fontFamily = 'DejaVu Sans, Verdana'`) // wide fonts
+	for _, width := range []int64{360, 800, 1366} {
+		tab.checkLayout(t.Name(), viewport{width: width, reducedMotion: true})
+		if labels := eval[[]string](tab, broken); len(labels) > 0 {
+			t.Errorf("%d px: got the broken buttons %q, want each on one line in its column", width, labels)
+		}
+	}
+}
+
 func TestDemoPicture(t *testing.T) {
 	if os.Getenv("GROUPKIT_DOCS") == "" {
 		t.Skip("GROUPKIT_DOCS=1 regenerates docs/images/elections.png")
