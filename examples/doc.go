@@ -2,7 +2,8 @@
 // which has a custom assignor and a leader hook, or consume, which is a minimal consumer.
 // See sink for batches that span partitions, and stateful for exact per-partition state in
 // PostgreSQL. stateful is a separate module: run it with `go -C examples/stateful run .`.
-// sharded forwards HTTP requests to the member that owns a key.
+// sharded forwards HTTP requests to the member that owns a key, and standby keeps a second copy of
+// each partition's state for a fast failover.
 //
 // The programs connect to localhost:9092, or to the address in -brokers, and their topics must
 // exist. `go run ./examples/broker` serves an emulated cluster with those topics, and `make kafka` a

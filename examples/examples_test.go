@@ -28,6 +28,12 @@ func TestConsumePrintsTheOrdersOfBroker(t *testing.T) {
 	}
 }
 
+func TestStandbyCountsTheOrdersOfBroker(t *testing.T) {
+	t.Parallel()
+	standby := startAt(t, startBroker(t), "standby", "-store", t.TempDir(), "-load", "0s")
+	eventually(t, "an order is counted", func() bool { _, ok := standby.says(`"msg":"counted"`); return ok })
+}
+
 func TestSinkFlushesABatchThatSpansPartitions(t *testing.T) {
 	t.Parallel()
 	sink := start(t, fakeCluster(t, 12), "sink", "-size", "12", "-wait", "1h")

@@ -1,0 +1,136 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/member"
+)
+
+// sweepInterval is the time between checks for copies to load or to drop.
+const sweepInterval = 5 * time.Second
+
+// A consumer is a group member with standbys.
+type consumer struct {
+	member *member.Member
+	cache  *cache
+	topics []string
+	limit  int
+	logger *slog.Logger
+	joined bool // only onAssigned uses it
+}
+
+// newConsumer creates a member whose topics are all joined: partitions with the same number have the same
+// owner and the same standby. If you set config.Protocols, your assignor must keep them together too.
+//
+// limit is the most standbys that one member gets, up to maxStandbys. newState returns an empty state, and
+// must not block.
+func newConsumer(config member.Config, limit int, newState func(key) state) (*consumer, error) {
+	switch {
+	case config.WarmUp <= 0:
+		return nil, errors.New("standbys need Config.WarmUp: set it to about twice the time of a load")
+	case config.JoinData != nil || config.OnPlan != nil:
+		return nil, errors.New("standbys use Config.JoinData and Config.OnPlan: leave them unset")
+	case limit < 0 || limit > maxStandbys:
+		return nil, fmt.Errorf("invalid limit of %d standbys per member: use 0 to %d", limit, maxStandbys)
+	}
+	c := &consumer{topics: config.Topics, limit: limit, logger: cmp.Or(config.Logger, slog.Default())}
+	c.cache = newCache(newState, config.WarmUp, c.logger)
+
+	if len(config.Protocols) == 0 {
+		// With the default assignor's name, a rolling deploy can add standbys to a running group.
+		assignor := assign.Balanced{ProtocolName: "cooperative-sticky", CoPartition: [][]string{config.Topics}}
+		config.Protocols = []member.Protocol{{Assignor: assignor}}
+	}
+	config.Logger = c.logger
+	config.JoinData = func() []byte { return c.cache.report().encode() }
+	config.OnPlan = c.onPlan
+	onEvent := config.OnEvent
+	config.OnEvent = func(e member.Event) {
+		if e.Kind == member.EventAssigned {
+			c.onAssigned(e)
+		}
+		if onEvent != nil {
+			onEvent(e)
+		}
+	}
+	var err error
+	if c.member, err = member.New(config); err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// run consumes until ctx is canceled, and then shuts down gracefully.
+func (c *consumer) run(ctx context.Context) error {
+	// The cache outlasts ctx, because the member still consumes during a handover.
+	background, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	var sweeper sync.WaitGroup
+	sweeper.Go(func() {
+		for background.Err() == nil {
+			c.updateTopics(background)
+			c.cache.sweep()
+			_ = sleep(background, sweepInterval) // the loop checks the context
+		}
+	})
+	err := c.member.RunPartitions(ctx, func(ctx context.Context, p member.Partition) (member.PartitionHandler, error) {
+		return c.cache.open(ctx, key{p, member.TopicID(ctx)})
+	})
+	cancel()
+	sweeper.Wait()
+	c.cache.close()
+	return err
+}
+
+// updateTopics looks up the topics' IDs, which member.TopicID provides only to a partition's handler.
+func (c *consumer) updateTopics(ctx context.Context) {
+	request, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	details, err := kadm.NewClient(c.member.Client()).ListTopics(request, c.topics...)
+	for name, detail := range details {
+		if detail.Err == nil || errors.Is(detail.Err, kerr.UnknownTopicOrPartition) {
+			c.cache.setTopic(name, topic{id: detail.ID, partitions: int32(len(detail.Partitions))})
+		} else {
+			err = errors.Join(err, fmt.Errorf("topic %s: %w", name, detail.Err))
+		}
+	}
+	if err != nil && ctx.Err() == nil {
+		c.logger.Warn("cannot look up the topics of standbys; retrying", "err", err)
+	}
+}
+
+func (c *consumer) onAssigned(e member.Event) {
+	standbys, err := decodeStandbys(e.Data)
+	if err != nil {
+		c.logger.Warn("the leader assigned no standbys; deploy this version on all members", "err", err)
+	}
+	c.cache.setStandbys(standbys)
+
+	// A restarted static member gets its partitions back without a rebalance, but has lost their state.
+	if !c.joined && len(e.Assigned) > 0 {
+		c.member.Replan("a standby may be ready before the new process")
+	}
+	c.joined = true
+}
+
+func (c *consumer) onPlan(_ context.Context, rebalance member.Rebalance) (assign.Plan, error) {
+	plan, uncovered := place(rebalance.Problem, rebalance.Proposed, c.limit)
+	if uncovered > 0 && c.limit > 0 {
+		c.logger.Warn("some partitions have no standby; add members", "partitions", uncovered, "limit_per_member", c.limit)
+	}
+	// The leader continues postponed moves by itself only after a plan that moves something.
+	postponed := plan.Postponed > rebalance.Proposed.Postponed
+	if postponed && plan.Assignment.Equal(rebalance.Problem.Ownership()) {
+		c.member.Replan("balancing once the promoted standbys have started")
+	}
+	return plan, nil
+}
