@@ -4,7 +4,7 @@
 // `make compare-releases` builds the package against earlier releases too, and compares the measurements. It may
 // therefore use only the public API of those releases, except in unreleased_test.go.
 //
-// To run one program, with the members' log:
+// To run one program, with its writes and the members' log:
 //
 //	go test -tags synctests -v -run TestProgram ./member/released/random -seed 7 -log
 package random

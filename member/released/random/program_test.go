@@ -46,7 +46,7 @@ const (
 	lateRows    fault = "late-rows"     // 1% are rejected for their first 3 s, as if their parent row were missing
 	outage      fault = "outage"        // for a minute
 	shardDown   fault = "shard-down"    // likewise, for every other partition
-	quota       fault = "quota"         // two writes per second, in bursts of five
+	quota       fault = "quota"         // one write per quotaInterval, in bursts of five
 	flaky       fault = "flaky"         // a fifth of the writes fail
 	sizeLimit   fault = "size-limit"    // 80 rows per write
 	slowdowns   fault = "slowdowns"     // everything takes four times as long for half of the time
@@ -82,9 +82,10 @@ type program struct {
 	change     change
 	changeAt   time.Duration
 
-	faults   []fault
-	outageAt time.Duration
-	latency  time.Duration
+	faults        []fault
+	outageAt      time.Duration
+	quotaInterval time.Duration
+	latency       time.Duration
 }
 
 func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
@@ -92,7 +93,7 @@ func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choic
 func draw(r *rand.Rand) program {
 	p := program{
 		style:        pick(r, sink, sink, sink, sink, filteredSink, timedSink, batch, each, checkpointed, checkpointed, flushed, flushed, deferred, forwarding),
-		maxBatch:     pick(r, 100, 1000, 10_000),
+		maxBatch:     pick(r, 50, 100, 1000, 10_000),
 		policy:       pick(r, permanent, permanent, permanent, deadLetterRows, deadLetterRows, skipRows, deadLetterAll, skipAll, stopPartition, stopMember),
 		attempts:     pick(r, 0, 0, 1, 3),
 		backoff:      pick(r, 0, 0, 0, 200*time.Millisecond, 2*time.Second),
@@ -102,7 +103,6 @@ func draw(r *rand.Rand) program {
 		live:         pick(r, true, false),
 		change:       pick(r, steady, steady, steady, join, deploy, restart),
 		changeAt:     pick(r, 5*time.Second, 30*time.Second),
-		outageAt:     pick(r, 0, 0, 10*time.Second),
 		latency:      pick(r, 2*time.Millisecond, 20*time.Millisecond, 200*time.Millisecond),
 	}
 	p.byKey = r.IntN(6) == 0
@@ -111,7 +111,13 @@ func draw(r *rand.Rand) program {
 	p.stateful = allowsState && r.IntN(4) == 0
 
 	for range pick(r, 1, 2) {
-		p.faults = append(p.faults, pick(r, oneBadRow, someBadRows, manyBadRows, badRun, lateRows, outage, shardDown, quota, flaky, sizeLimit, slowdowns))
+		p.faults = append(p.faults, pick(r, oneBadRow, someBadRows, manyBadRows, badRun, lateRows, outage, shardDown, quota, quota, flaky, sizeLimit, slowdowns))
+	}
+	if p.live {
+		p.outageAt = pick(r, 0, 10*time.Second)
+	}
+	if p.has(quota) {
+		p.quotaInterval = pick(r, 100*time.Millisecond, 500*time.Millisecond, time.Second)
 	}
 	switch p.style {
 	case timedSink:
@@ -135,7 +141,7 @@ func (p program) traits() []string {
 		trait("style", p.style), trait("by-key", p.byKey), trait("stateful", p.stateful), trait("timeout", p.timeout), trait("batch", p.maxBatch),
 		trait("policy", p.policy), trait("retry-topic", p.retryTopic), trait("attempts", p.attempts), trait("backoff", p.backoff),
 		trait("concurrency", p.concurrency), trait("stall", p.stallTimeout),
-		trait("partitions", p.partitions), trait("live", p.live), trait("change", p.change), trait("latency", p.latency),
+		trait("partitions", p.partitions), trait("live", p.live), trait("change", p.change), trait("latency", p.latency), trait("quota", p.quotaInterval),
 	)
 	for _, f := range p.faults {
 		traits = append(traits, trait("fault", f)...)

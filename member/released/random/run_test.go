@@ -20,7 +20,7 @@ import (
 
 var (
 	seedFlag = flag.Uint64("seed", 1, "the seed of TestProgram")
-	logFlag  = flag.Bool("log", false, "print the members' log")
+	logFlag  = flag.Bool("log", false, "print its writes and the members' log")
 )
 
 const (

@@ -73,7 +73,11 @@ func (s *store) write(ctx context.Context, records []*kgo.Record) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.writes++
-	if err := s.check(batch); err != nil {
+	err := s.check(batch)
+	if *logFlag {
+		fmt.Printf("%s: write of %d rows from %d: %v\n", time.Since(s.began).Round(time.Millisecond), len(batch), batch[0], err)
+	}
+	if err != nil {
 		return err
 	}
 	for _, r := range batch {
@@ -120,9 +124,9 @@ func (s *store) isBusy() bool {
 }
 
 func (s *store) takeToken() bool {
-	const interval, burst = 500 * time.Millisecond, 5
-	untilFull := max(time.Until(s.refilled), 0) + interval
-	if untilFull > burst*interval {
+	const burst = 5
+	untilFull := max(time.Until(s.refilled), 0) + s.quotaInterval
+	if untilFull > burst*s.quotaInterval {
 		return false
 	}
 	s.refilled = time.Now().Add(untilFull)
