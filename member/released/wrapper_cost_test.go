@@ -72,3 +72,30 @@ func TestWrapperCostKeepsCallsWithinHalfOfDrainTimeout(t *testing.T) {
 		w.wantEqual("committed records", w.committed(), len(w.saved()))
 	})
 }
+
+func TestWrapperCostPerRecordCausesNoStall(t *testing.T) {
+	run(t, 1, func(w *world) {
+		const perRecord = 10 * time.Millisecond
+		w.produce(3000)
+		w.start(member.Config{StallTimeout: 3 * time.Second, OnStall: member.StallLeave}, func(ctx context.Context, records []*kgo.Record) error {
+			return w.withCheckpoint(time.Duration(len(records))*perRecord, w.saveEach(perRecord))(ctx, records)
+		})
+		w.wantAllSavedAfter(65 * time.Second)
+	})
+}
+
+// Every other thousand records take four times as long.
+func TestWrapperCostBlamesNoRecordForASlowdown(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(10_000)
+		each := member.Each(func(ctx context.Context, r *kgo.Record) error {
+			if id(r)/1000%2 == 1 {
+				return w.save(ctx, 40*time.Millisecond, r)
+			}
+			return w.save(ctx, 10*time.Millisecond, r)
+		})
+		cfg := member.Config{Attempts: 1, OnFailure: always(member.DeadLetter)}
+		w.start(cfg, withTimeout(10*time.Second, w.withCheckpoint(500*time.Millisecond, each)))
+		w.wantAllSavedAfter(6 * time.Minute)
+	})
+}
