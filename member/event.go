@@ -132,7 +132,8 @@ const (
 	// EventHandlerFailed: a handler call, its output or its [Ack] failed with
 	// [Event.Err]. Event.Offset and Event.Records identify the failed records, and
 	// Event.Attempt is the number of the attempt. It is 0 if the attempt does not
-	// count, for example because the failed output may not be the call's.
+	// count, for example because the error is [Unavailable], or the failed output
+	// may not be the call's.
 	//
 	// The event also reports these failures:
 	//

@@ -32,7 +32,9 @@ import (
 // [Outcome] of the handler call is known. If the call failed and is retried,
 // done is called just before the retry. If the handler used [Defer] or
 // [Member.Produce], the outcome is known once that work has settled, and done
-// may run on another goroutine, during a later handler call.
+// may run on another goroutine, during a later handler call. A write of a [Sink]
+// that fails with [Unavailable] is reported as an additional, retried call, on the
+// goroutine that writes.
 //
 // Otherwise, both run on the handler's goroutine. They must not block. Each
 // Monitor gets its own copies of the records, as a [Handler] does. Panics are

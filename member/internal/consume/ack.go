@@ -72,10 +72,14 @@ func newAck(ctx context.Context, c *call, writes *callstate.Writes) (*ack, error
 
 // Done implements callstate.Ack.
 func (a *ack) Done(err error) {
+	isBlameless := callstate.IsBlameless(err)
 	a.settle(func(w *pendingWork) {
-		if err == nil {
+		switch {
+		case err == nil:
 			w.succeedLocked()
-		} else {
+		case isBlameless:
+			w.failLocked(err, verdict{blame: blameNone})
+		default:
 			w.failLocked(err, verdict{})
 		}
 	})

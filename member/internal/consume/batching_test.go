@@ -155,3 +155,60 @@ func TestCallSizesShrinkIfTheWrappersOwnWorkTimesOut(t *testing.T) {
 		}
 	})
 }
+
+func TestCallSizesGrowOnlyForTheWrappersFixedTime(t *testing.T) {
+	for name, c := range map[string]struct {
+		cfg              member.Config
+		fixed, perRecord time.Duration // from the fourth call on
+		longest          int
+	}{
+		"time per record": {perRecord: 50 * time.Millisecond, longest: 10},
+		"fixed time":      {fixed: 400 * time.Millisecond, longest: 80},
+		"StallTimeout":    {cfg: member.Config{StallTimeout: 4850 * time.Millisecond}, fixed: 400 * time.Millisecond, longest: 40},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, 800, func(t *testing.T, w *world) {
+				var sizes []int
+				w.Start(configure(c.cfg), func(ctx context.Context, records []*kgo.Record) error {
+					sizes = append(sizes, len(records))
+					if len(sizes) > 3 {
+						time.Sleep(c.fixed + time.Duration(len(records))*c.perRecord)
+					}
+					return member.Each(slowly)(ctx, records)
+				}).WaitCommitted()
+				if slices.Max(sizes) != c.longest {
+					t.Errorf("got calls of %v records, want up to %d", sizes, c.longest)
+				}
+			})
+		})
+	}
+}
+
+// After the slowdown, only a short call fits into the timeout. The wrapper hides what Each has finished.
+func TestCallSizesShrinkAfterADeadlineWhateverItsMark(t *testing.T) {
+	for _, mark := range []func(error) error{member.Unavailable, member.Permanent} {
+		inWorld(t, 400, func(t *testing.T, w *world) {
+			each := member.Each(func(ctx context.Context, r *kgo.Record) error {
+				xtime.Sleep(ctx, 50*time.Millisecond)
+				if r.Offset > 150 {
+					xtime.Sleep(ctx, 500*time.Millisecond)
+				}
+				return ctx.Err()
+			})
+			m := w.Start(configure(member.Config{Attempts: 1}), func(ctx context.Context, records []*kgo.Record) error {
+				ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+				defer cancel()
+				time.Sleep(500 * time.Millisecond)
+				if each(ctx, records) != nil {
+					return mark(errDown)
+				}
+				return nil
+			})
+			m.WaitCommitted()
+			w.want(400)
+			if got := len(eventsOf(m, member.EventHandlerFailed)); got != 2 { // the short call between them is still fast
+				t.Errorf("got %d failed calls, want 2", got)
+			}
+		})
+	}
+}

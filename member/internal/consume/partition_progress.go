@@ -136,6 +136,20 @@ func (p *partition) isFailingLocked() bool {
 // noteFailure is called when a handler call, or its work, has failed.
 func (p *partition) noteFailure(err error) { p.probation.fail(p.id, err) }
 
+// noteRetryLocked records that the records of a failure, from a number in a chain, are about to be retried.
+func (p *partition) noteRetryLocked(c *chain, number int64, f *failure) {
+	offset, known := f.Records[0].Offset, &p.watched.failure
+	if !p.isFailingLocked() || offset < known.offset {
+		*known = handlerFailure{TimedError: blocked.TimedError{At: time.Now()}, offset: offset, chain: c, number: number}
+	}
+	known.last = time.Now()
+	if offset == known.offset {
+		known.single = f.single
+		known.late = f.work != nil
+		known.Err = fmt.Errorf("the handler fails at offset %d: %w", offset, f.Err)
+	}
+}
+
 // isRetrying reports whether a record has failed, and is to be delivered again.
 func (p *partition) isRetrying() bool {
 	p.mu.Lock()

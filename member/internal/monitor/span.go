@@ -94,6 +94,18 @@ func (set *Set) NewSpan(each bool) *Span {
 	return &Span{set: set, each: each}
 }
 
+// ReportRetry reports failed work that is repeated without the handler, as a call of its own. set may be nil.
+func (set *Set) ReportRetry(records []*kgo.Record, attempt int, err error) {
+	s := set.NewSpan(false)
+	if s == nil {
+		return
+	}
+	s.begin(records)
+	s.call.Attempt = attempt
+	s.returned(err)
+	s.end(Retried, false)
+}
+
 // Enter is called before the handler, and returns its arguments. snapshot may be nil. Exit must follow.
 func (s *Span) Enter(ctx context.Context, call *callstate.Call, snapshot *callstate.Snapshot) (context.Context, []*kgo.Record) {
 	defer s.setRunning(call)

@@ -33,7 +33,7 @@ func retryRecord(r *kgo.Record, to Topic, errText string) *kgo.Record {
 func (c *Config) deadLetterRecord(r *kgo.Record, attempts int, errText string) *kgo.Record {
 	topic, partition, offset := Origin(r)
 	headers := slices.Clone(r.Headers)
-	if isRetried(r.Partition) {
+	if IsRetried(r.Partition) {
 		headers = memberbytes.WithoutRetry(headers) // so that it is retried again after a replay
 	}
 	headers = append(headers,

@@ -26,12 +26,12 @@ func (t *Topic) recordPartition(partition int32) int32 {
 	return -1 - (code<<partitionBits | partition&(1<<partitionBits-1))
 }
 
-// isRetried reports whether a record's Partition was made by recordPartition.
-func isRetried(partition int32) bool { return partition < 0 && (-1-partition)>>partitionBits > 0 }
+// IsRetried reports whether a record's Partition was made by recordPartition.
+func IsRetried(partition int32) bool { return partition < 0 && (-1-partition)>>partitionBits > 0 }
 
 // retriesOf returns how often a record was written to a retry topic.
 func retriesOf(r *kgo.Record) int {
-	if !isRetried(r.Partition) {
+	if !IsRetried(r.Partition) {
 		return 0 // any retry headers belong to another topic or group
 	}
 	header, _ := memberbytes.ReadRetry(r.Headers)
@@ -108,7 +108,7 @@ func RestoreReplayed(records []*kgo.Record) {
 
 // Origin implements member.Origin.
 func Origin(record *kgo.Record) (topic string, partition int32, offset int64) {
-	if isRetried(record.Partition) {
+	if IsRetried(record.Partition) {
 		if header, ok := memberbytes.ReadRetry(record.Headers); ok && header.Partition >= 0 && header.Offset >= 0 {
 			return header.Topic, header.Partition, header.Offset
 		}

@@ -84,7 +84,7 @@ func (w *Writer) Run(ctx context.Context) {
 
 // Locate returns the consumed partition that a record's Topic and Partition refer to.
 func (w *Writer) Locate(topic string, partition int32) kgox.TopicPartition {
-	if len(w.cfg.Delays) > 0 && isRetried(partition) {
+	if len(w.cfg.Delays) > 0 && IsRetried(partition) {
 		w.mu.Lock()
 		names := slices.Concat(w.cfg.Topics, w.former)
 		w.mu.Unlock()

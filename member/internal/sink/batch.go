@@ -20,8 +20,9 @@ type part struct {
 	arrived  time.Time
 	admitted chan struct{} // closed when it is buffered
 
-	whole bool // it is the delivered batch, so its records correspond to those of the call
-	next  int  // the index of the call's first record that is not known to be written
+	whole   bool // it is the delivered batch, so its records correspond to those of the call
+	sampled bool // it is not whole, and its first record was written alone after a failure
+	next    int  // the index of the call's first record that is not known to be written
 
 	records []*kgo.Record // those that are in no batch yet
 	bytes   int64         // of those
@@ -84,6 +85,37 @@ func (b batch) count() (records int) {
 		records += len(p.records)
 	}
 	return records
+}
+
+func (b batch) lane() lane { return laneOf(b[0].of.source) }
+
+// head identifies the first record. It is the member's own, which is the same in each delivery, and is only compared.
+func (b batch) head() *kgo.Record {
+	p := b[0].of
+	return p.call.Records[p.next]
+}
+
+func (b batch) parts() []*part {
+	parts := make([]*part, len(b))
+	for i, p := range b {
+		parts[i] = p.of
+	}
+	return parts
+}
+
+func (b batch) succeed() {
+	for _, p := range b {
+		p.succeed()
+	}
+}
+
+// isCanceled reports whether an acknowledgement has ended, so that a write's error says nothing about the records.
+func (b batch) isCanceled() bool { return slices.ContainsFunc(b, piece.hasEnded) }
+
+// mayBeRefused reports whether the batch has failed with an error that leaves its cause open.
+func (b batch) mayBeRefused(err error) bool {
+	isMarked := callstate.IsPermanent(err) || callstate.IsBlameless(err)
+	return err != nil && !isMarked && !b.isCanceled()
 }
 
 // middle returns the number of records in the first half of a batch that has several.

@@ -3,7 +3,6 @@ package sink
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -26,19 +25,20 @@ type destination struct {
 	logged   xsync.Throttle
 }
 
-// write writes a batch. fitting is the number of such records in a full one. canceled means that the write
-// failed after one of its acknowledgements had ended, so that err says nothing about the records.
-func (d *destination) write(b batch, fitting int) (canceled bool, err error) {
+// write writes a batch. fitting is the number of such records in a full one.
+func (d *destination) write(b batch, fitting int) error {
 	records := b.count()
 	timing := d.meter.Begin(time.Now(), records, fitting)
-	err = d.call(b)
-	ended := slices.ContainsFunc(b, piece.hasEnded)
+	err := d.call(b)
+	ended := b.isCanceled()
 	timing.End(time.Now(), meter.Result{Handled: records, Failed: err != nil, Interrupted: ended})
 
-	if err != nil && !ended && d.logged.Allow(err) {
+	if err == nil {
+		d.writes.Succeed()
+	} else if !ended && d.logged.Allow(err) {
 		b[0].of.ack.LogFailure(records, err)
 	}
-	return err != nil && ended, err
+	return err
 }
 
 // call calls the user's function, with a context that ends with any of the batch's acknowledgements.

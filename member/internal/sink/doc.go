@@ -16,14 +16,40 @@
 //   - After a permanent error, the member halves the call. It could not tell which of its records half of a
 //     part stands for, if a wrapper has filtered them, and would have that half written again.
 //   - Any other error may be an outage, which only the failure of a single record shows. The sink therefore
-//     halves the part itself, before it turns to another partition.
+//     halves the part itself, before it turns to another partition. Of a filtered part, it writes only the
+//     first record alone, and leaves the rest to the member.
 //
 // The calls that follow a failure are written apart from the main queue, so that they cannot fail another
-// batch. They take turns with that queue, so that neither waits long for the other during a backoff. The
-// writes of a backoff are single records, of one partition after another.
+// batch. They take turns with that queue, so that neither waits long for the other during a backoff.
+//
+// Records from retry topics are likely to fail again, so they have a lane of queues of their own. It gets a
+// write after each success of the fresh lane, and whenever that has none due.
+//
+// # Outages
+//
+// After an error that is marked with member.Unavailable, the sink waits and repeats the same write. Nothing else
+// learns of it, so none of the following applies. Without a mark, the sink has to guess:
+//
+//  1. A backoff begins when two records of a lane have failed alone, and ends with the next successful write. It
+//     holds back that lane and the retried one. Its writes are single records, of one partition after another.
+//  2. The wait doubles, but stays at its first step while the member moves the failed records to a retry or
+//     dead-letter topic.
+//  3. A skipped record is lost, so a Skip restores the full wait until a write succeeds. A record that was moved
+//     early must not be skipped early either: its retry is no attempt until the saved time has passed.
+//  4. During long waits, each partition is tried once, in case only some fail. That is no attempt, and is left
+//     out if the last failed record was skipped.
+//
+// # Rate limits
+//
+// Halving would spend a rate limit on ever smaller writes. The sink suspects one when waiting has helped, and
+// writes the first record of the next failed batch alone. If that fails too, failed writes are repeated whole
+// for some seconds before they are halved or count as an attempt. If the repeats do not help, or single records
+// succeed, the suspicion is refuted for a while, so that bad records cost little waiting.
+//
+// Judge any change of these rules with `make compare-releases`.
 //
 // # Goroutines
 //
-// One goroutine writes while there are parts. The sink's lock is not held during a write, or while an
+// One goroutine writes while there are parts. The backlog's lock is not held during a write, or while an
 // acknowledgement gets its result.
 package sink

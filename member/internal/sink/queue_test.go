@@ -72,3 +72,25 @@ func TestQueueKeepsTheOrderOfAHalvedPart(t *testing.T) {
 		t.Errorf("got %d records in writes that end the part %v, want the same 5 in order, in three writes", len(got), last)
 	}
 }
+
+func TestQueueRejoinsHalvesInOrder(t *testing.T) {
+	q := queue{limits: Limits{Records: 7, Bytes: 1000}}
+	first, second := partOf(4), partOf(5)
+	want := slices.Concat(first.records, second.records)
+	q.add(first)
+	q.add(second)
+	for range 2 {
+		q.halve(q.take(), errors.New("down"))
+	}
+	q.rejoin()
+	if q.records != 9 || q.bytes != 90 {
+		t.Errorf("got %d records and %d bytes, want 9 and 90", q.records, q.bytes)
+	}
+	var got []*kgo.Record
+	for _, p := range slices.Concat(q.take(), q.take()) {
+		got = append(got, p.records...)
+	}
+	if !slices.Equal(got, want) || q.dropEnded() {
+		t.Errorf("got %d records in two writes, want the same 9 in order, and none left", len(got))
+	}
+}

@@ -5,13 +5,31 @@ import (
 	"slices"
 	"time"
 
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/callstate"
+	"github.com/groupkit/groupkit/member/internal/retry"
 )
 
 // maxPassedOver lets one record use the default five attempts before older retries get their turn.
 const maxPassedOver = 4
 
-// queues decides which records share a write, and whose write is next. The sink's lock guards it.
+// A lane holds records that never share a write with those of the other.
+type lane int
+
+const (
+	fresh   lane = iota
+	retried      // from a retry topic, so they are likely to fail again
+	lanes
+)
+
+func laneOf(source kgox.TopicPartition) lane {
+	if retry.IsRetried(source.Partition) {
+		return retried
+	}
+	return fresh
+}
+
+// queues decides which records of a lane share a write, and whose write is next. The backlog's lock guards it.
 type queues struct {
 	main      queue
 	apart     []*queue // one for each call that follows a failed write, oldest first

@@ -1,0 +1,162 @@
+package sink
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+// A backlog holds the unwritten parts, between the handlers and the writer.
+type backlog struct {
+	mu    sync.Mutex
+	lanes [lanes]queues
+	due   *alarm        // rings when a write may be due; nil while no goroutine writes, which may read it without the lock
+	wrote chan struct{} // closed after the next write; nil unless a handler waits
+}
+
+func newBacklog(limits Limits) *backlog {
+	empty := queues{main: queue{limits: limits}}
+	return &backlog{lanes: [lanes]queues{fresh: empty, retried: empty}}
+}
+
+// add returns the part's queue, and whether the caller has to start the writer.
+func (l *backlog) add(p *part) (q *queue, wasIdle bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	q = l.lanes[laneOf(p.source)].of(p.call)
+	q.add(p)
+	wasIdle = l.due == nil
+	if wasIdle {
+		l.due = newAlarm()
+	}
+	l.due.watch(p.ack.Urgent())
+	beginsBatch := len(q.buffered) == 1 // the writer may be waiting longer for the other lane
+	if beginsBatch || q.isFull() {
+		l.due.ring()
+	}
+	return q, wasIdle
+}
+
+func (l *backlog) withdraw(q *queue, p *part) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return q.withdraw(p)
+}
+
+// nextWrite returns a channel that noteWrite closes.
+func (l *backlog) nextWrite() <-chan struct{} {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.wrote == nil {
+		l.wrote = make(chan struct{})
+	}
+	return l.wrote
+}
+
+func (l *backlog) noteWrite() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.wrote != nil {
+		close(l.wrote)
+		l.wrote = nil
+	}
+}
+
+// continues reports whether a part is left. If not, the goroutine that writes must exit.
+func (l *backlog) continues() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	hasFresh := l.lanes[fresh].dropEnded()
+	hasRetried := l.lanes[retried].dropEnded()
+	if !hasFresh && !hasRetried {
+		l.due = nil
+	}
+	return l.due != nil
+}
+
+// take returns the write that is due, or an empty one and how long to wait. The lanes are tried in order.
+func (l *backlog) take(order [lanes]lane, pace *backoff) (write, time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if wait := pace.wait(fresh); wait > 0 {
+		return pace.takeSurvey(&l.lanes[fresh].main), wait
+	}
+	var waits []time.Duration
+	for _, next := range order {
+		if !l.lanes[next].dropEnded() {
+			continue
+		}
+		if wait := pace.wait(next); wait > 0 {
+			waits = append(waits, wait)
+			continue
+		}
+		q, wait := l.lanes[next].next()
+		if q != nil {
+			return pace.take(q, next), 0
+		}
+		waits = append(waits, wait)
+	}
+	if len(waits) == 0 { // the last part has just ended
+		return write{}, 0
+	}
+	return write{}, slices.Min(waits)
+}
+
+// requeue returns a failed write to its queue. It returns false if the member has to get the error instead.
+func (l *backlog) requeue(w write, err error) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case w.batch.isCanceled():
+		w.queue.putBack(w.batch)
+		return len(w.batch) > 1
+	case w.purpose != attempt:
+		w.queue.putBack(w.batch)
+		w.queue.rejoin()
+		return true
+	}
+	return w.queue.halve(w.batch, err)
+}
+
+// pause waits for d before a failed batch is repeated.
+func (l *backlog) pause(failed batch, d time.Duration, cause error) {
+	l.shed(failed, cause)
+	end := time.Now().Add(d)
+	for time.Now().Before(end) && l.allowsWait(failed) {
+		l.due.sleep(time.Until(end))
+	}
+}
+
+// allowsWait returns false if a revocation or shutdown waits for a part, or none is left. Otherwise the alarm
+// rings when one begins.
+func (l *backlog) allowsWait(taken batch) bool {
+	parts := l.parts(taken)
+	for _, p := range parts {
+		if xsync.Closed(p.ack.Draining()) {
+			return false
+		}
+		l.due.watch(p.ack.Draining())
+	}
+	return len(parts) > 0
+}
+
+// shed returns the parts to the member that would hold up other work during a wait. A revocation or shutdown
+// would cost a failed write for each partition or key, and a handler that waits for room keeps its slot.
+func (l *backlog) shed(taken batch, cause error) {
+	for _, p := range l.parts(taken) {
+		blocksSlot := !xsync.Closed(p.admitted) && p.ack.IsSlotWanted()
+		if blocksSlot || xsync.Closed(p.ack.Draining()) {
+			p.ack.Abandon(cause)
+		}
+	}
+}
+
+// parts returns the unfinished parts of the queues and of a batch that was taken from them, some repeatedly.
+func (l *backlog) parts(taken batch) []*part {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	all := slices.Concat(taken.parts(), l.lanes[fresh].parts(), l.lanes[retried].parts())
+	return slices.DeleteFunc(all, (*part).hasEnded)
+}
