@@ -234,7 +234,7 @@ func balancePerKind(kinds []kind) {
 	n := mincostflow.New(int(nodes), (len(kinds)+len(names)*2+1)*int(members)+len(kinds))
 	// Rounding a class's share up costs more than any path of moves, so that the rounded-down
 	// shares fill first.
-	roundUp := nodes
+	roundUp := int64(nodes)
 	for _, name := range names {
 		sum := int32(0)
 		for _, k := range classes[name] {
@@ -257,7 +257,7 @@ func balancePerKind(kinds []kind) {
 		}
 		cells[k] = n.NumArcs()
 		for i := range members {
-			moves := int32(1)
+			moves := int64(1)
 			if kinds[k].owned[i] > kinds[k].want[i] {
 				moves = 0
 			}
@@ -289,7 +289,7 @@ func (p *problem) placeUnits(r *racks) {
 	members := len(p.ix.members)
 	pl := unitPlacer{problem: p, racks: r, keep: make([]int32, members), lack: make([]int32, members)}
 	for _, pt := range p.parts() {
-		pl.place(int(pt.lane), pt.kind)
+		pl.place(pt)
 	}
 }
 
@@ -301,27 +301,27 @@ type unitPlacer struct {
 	local rackScratch
 }
 
-// place assigns the units of kind k in lane i.
-func (pl *unitPlacer) place(i int, k int32) {
-	kd := &pl.kinds[k]
+// place assigns the units of a part.
+func (pl *unitPlacer) place(pt part) {
+	kd := &pl.kinds[pt.kind]
 	for at, m := range kd.eligible {
 		pl.keep[m] = min(kd.owned[at], kd.want[at])
 		pl.lack[m] = kd.want[at] - pl.keep[m]
 	}
 	if pl.racks != nil {
-		pl.placeByRack(i, k)
+		pl.placeByRack(pt)
 		return
 	}
-	placed := pl.placed[i]
-	for u, m := range pl.owner[i] {
-		if m != unassigned && pl.keep[m] > 0 && pl.hasKind(i, u, k) {
+	placed := pl.placed[pt.lane]
+	for _, u := range pt.units {
+		if m := pl.owner[pt.lane][u]; m != unassigned && pl.keep[m] > 0 {
 			placed[u] = m
 			pl.keep[m]--
 		}
 	}
 	next := 0
-	for u, m := range placed {
-		if m != unassigned || !pl.hasKind(i, u, k) {
+	for _, u := range pt.units {
+		if placed[u] != unassigned {
 			continue
 		}
 		for pl.lack[kd.eligible[next]] == 0 {
@@ -330,9 +330,4 @@ func (pl *unitPlacer) place(i int, k int32) {
 		placed[u] = kd.eligible[next]
 		pl.lack[kd.eligible[next]]--
 	}
-}
-
-func (pl *unitPlacer) hasKind(i int, unit int, k int32) bool {
-	kinds := pl.lanes[i].kinds
-	return kinds == nil || kinds[unit] == k
 }

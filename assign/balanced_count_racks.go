@@ -19,35 +19,35 @@ type rackScratch struct {
 	at       []int32   // member → index in releases, plus 1
 }
 
-// placeByRack chooses which units of kind k in lane i are released, and who receives them, to
+// placeByRack chooses which units of a part are released, and who receives them, to
 // maximize rack locality. It solves a min-cost flow from releasing members through rack sets to the
 // receivers' racks. Releasing a local unit costs 1, and so does a non-local placement.
-func (pl *unitPlacer) placeByRack(i int, k int32) {
-	pl.countByRack(i, k)
+func (pl *unitPlacer) placeByRack(pt part) {
+	pl.countByRack(pt)
 	pl.solve()
 	sc := &pl.local
 	r := pl.racks
-	placed := pl.placed[i]
+	placed := pl.placed[pt.lane]
 	sets, columns := len(r.sets), r.count+1
 	// Iterate backward so that members keep their first units.
-	for u := len(placed) - 1; u >= 0; u-- {
-		m := pl.owner[i][u]
-		if m == unassigned || !pl.hasKind(i, u, k) {
+	for _, u := range slices.Backward(pt.units) {
+		m := pl.owner[pt.lane][u]
+		if m == unassigned {
 			continue
 		}
 		if at := sc.at[m]; at > 0 {
-			if give := &sc.give[int(at-1)*sets+int(r.set[i][u])]; *give > 0 {
+			if give := &sc.give[int(at-1)*sets+int(r.set[pt.lane][u])]; *give > 0 {
 				*give--
 				continue
 			}
 		}
 		placed[u] = m
 	}
-	for u, m := range placed {
-		if m != unassigned || !pl.hasKind(i, u, k) {
+	for _, u := range pt.units {
+		if placed[u] != unassigned {
 			continue
 		}
-		moves := sc.moves[int(r.set[i][u])*columns:][:columns]
+		moves := sc.moves[int(r.set[pt.lane][u])*columns:][:columns]
 		column := slices.IndexFunc(moves, func(n int32) bool { return n > 0 })
 		moves[column]--
 		to := sc.byRack[column][sc.next[column]]
@@ -62,10 +62,10 @@ func (pl *unitPlacer) placeByRack(i int, k int32) {
 }
 
 // countByRack counts releasable and unowned units per rack set, and units to receive per rack.
-func (pl *unitPlacer) countByRack(i int, k int32) {
+func (pl *unitPlacer) countByRack(pt part) {
 	sc := &pl.local
 	r := pl.racks
-	kd := &pl.kinds[k]
+	kd := &pl.kinds[pt.kind]
 	if sc.at == nil {
 		sc.at = make([]int32, len(pl.keep))
 		sc.free = make([]int32, len(r.sets))
@@ -97,11 +97,9 @@ func (pl *unitPlacer) countByRack(i int, k int32) {
 		}
 	}
 	sc.give = append(sc.give[:0], make([]int32, len(sc.releases)*len(r.sets))...)
-	for u, m := range pl.owner[i] {
-		if !pl.hasKind(i, u, k) {
-			continue
-		}
-		set := r.set[i][u]
+	for _, u := range pt.units {
+		m := pl.owner[pt.lane][u]
+		set := r.set[pt.lane][u]
 		if m == unassigned {
 			sc.free[set]++
 		} else if at := sc.at[m]; at > 0 {
@@ -123,7 +121,7 @@ func (pl *unitPlacer) solve() {
 	rackNode := func(n int) int32 { return int32(2 + len(sc.releases) + sets + n) }
 	n := mincostflow.New(2+len(sc.releases)+sets+columns, len(sc.releases)*(1+sets)+sets*(1+columns)+columns)
 	gives, moves := make([]int32, len(sc.give)), make([]int32, len(sc.moves))
-	cost := func(one bool) int32 {
+	cost := func(one bool) int64 {
 		if one {
 			return 1
 		}

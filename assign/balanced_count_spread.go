@@ -15,7 +15,7 @@ const maxTiedKinds = 32
 // per member-topic pair.
 func (p *problem) placeByTotals(room []int32) {
 	members := len(p.ix.members)
-	s := spreader{problem: p, quotas: make([]quota, members), count: make([]int32, members), gets: make([]int32, members)}
+	s := newSpreader(p)
 	parts := p.parts()
 	if len(parts) == 0 {
 		return
@@ -23,7 +23,7 @@ func (p *problem) placeByTotals(room []int32) {
 	if sameEligible(p.kinds) {
 		eligible, total := p.kinds[parts[0].kind].eligible, int32(0)
 		for _, pt := range parts {
-			total += p.kinds[pt.kind].size
+			total += pt.size()
 		}
 		level := levelOf(total, len(eligible), roomOf(eligible, room))
 		for _, m := range eligible {
@@ -56,34 +56,6 @@ func (p *problem) placeByTotals(room []int32) {
 	}
 }
 
-// A part locates the units of a kind.
-type part struct{ lane, kind int32 }
-
-// parts returns a part for each kind that has units.
-func (p *problem) parts() []part {
-	parts := make([]part, 0, len(p.kinds))
-	for i, l := range p.lanes {
-		if l.kinds == nil {
-			parts = append(parts, part{int32(i), l.same})
-			continue
-		}
-		for _, k := range slices.Compact(slices.Sorted(slices.Values(l.kinds))) {
-			parts = append(parts, part{int32(i), k})
-		}
-	}
-	return parts
-}
-
-// units calls visit for each unit of pt, with the member on which it is placed.
-func (p *problem) units(pt part, visit func(unit int, member int32)) {
-	kinds := p.lanes[pt.lane].kinds
-	for u, m := range p.placed[pt.lane] {
-		if kinds == nil || kinds[u] == pt.kind {
-			visit(u, m)
-		}
-	}
-}
-
 // A quota is a member's number of units: it holds held now, and must end with low or high, which
 // differ by at most one.
 type quota struct{ held, low, high int32 }
@@ -99,10 +71,15 @@ type spreader struct {
 	gets  []int32 // member → units of the current part left to receive
 }
 
+func newSpreader(p *problem) *spreader {
+	members := len(p.ix.members)
+	return &spreader{problem: p, quotas: make([]quota, members), count: make([]int32, members), gets: make([]int32, members)}
+}
+
 func (s *spreader) place(parts []part, eligible []int32) {
 	s.spare = 0
 	for _, pt := range parts {
-		s.spare += s.kinds[pt.kind].size
+		s.spare += pt.size()
 		s.units(pt, func(u int, _ int32) {
 			if m := s.owner[pt.lane][u]; m != unassigned {
 				s.placed[pt.lane][u] = m
@@ -125,7 +102,7 @@ func (s *spreader) place(parts []part, eligible []int32) {
 	if s.claimed && len(parts) > 1 {
 		// Fill the even shares first, or early topics would use up the quotas that later ones need.
 		for _, pt := range parts {
-			if share := s.kinds[pt.kind].size / int32(len(eligible)); share > 0 {
+			if share := pt.size() / int32(len(eligible)); share > 0 {
 				next = s.deal(pt, share, receivers, next)
 			}
 		}
@@ -152,7 +129,7 @@ func (s *spreader) canReceive(m int32) bool {
 func (s *spreader) release(parts []part, receivers int) {
 	var queue offers
 	for _, pt := range parts {
-		o := &offer{part: pt, receivers: int64(receivers)}
+		o := &offer{lane: pt.lane, kind: pt.kind, receivers: int64(receivers)}
 		s.units(pt, func(u int, m int32) {
 			switch {
 			case m == unassigned || s.canReceive(m):
@@ -273,10 +250,10 @@ func sortByRank(units []ranked) []ranked {
 
 // An offer holds the units of one part that their owners can release, by ascending rank.
 type offer struct {
-	part
-	units     []ranked
-	received  int64 // units that the receivers own or will get
-	receivers int64
+	lane, kind int32
+	units      []ranked
+	received   int64 // units that the receivers own or will get
+	receivers  int64
 }
 
 func (o *offer) last() ranked { return o.units[len(o.units)-1] }

@@ -16,17 +16,7 @@ func balanceMixed(kinds []kind, members int, perKind bool, room []int32) {
 			placeTier(merged, t, members, anyShare, room)
 			continue
 		}
-		var parts tier
-		inTier := make([]bool, len(merged))
-		for _, k := range t.kinds {
-			inTier[k] = true
-		}
-		for k := range kinds {
-			if inTier[of[k]] {
-				parts.kinds = append(parts.kinds, k)
-			}
-		}
-		parts.members = t.members
+		parts := t.unmerged(of)
 		// Try even shares first: they usually suffice, and need a network of half the size.
 		if !placeTier(kinds, parts, members, evenShares, room) {
 			placeTier(kinds, parts, members, aboveShares, room)
@@ -35,6 +25,17 @@ func balanceMixed(kinds []kind, members int, perKind bool, room []int32) {
 	if !perKind {
 		splitWant(kinds, merged, of)
 	}
+}
+
+// unmerged converts a tier of merged kinds into one of the original kinds; see mergeKinds.
+func (t tier) unmerged(of []int) tier {
+	original := tier{members: t.members}
+	for k, merged := range of {
+		if _, inTier := slices.BinarySearch(t.kinds, merged); inTier {
+			original.kinds = append(original.kinds, k)
+		}
+	}
+	return original
 }
 
 // mergeKinds merges kinds that have the same eligible members. of maps each kind to its index in
@@ -122,7 +123,7 @@ func placeTier(kinds []kind, t tier, members int, allowed shares, room []int32) 
 	nodes := int32(2 + len(t.kinds) + len(t.members))
 	n := mincostflow.New(int(nodes), arcs)
 	// The costs of a move and of exceeding the even share. The higher one outweighs any path of the other.
-	move, exceed := int32(1), nodes
+	move, exceed := int64(1), int64(nodes)
 	if allowed == tiedShares {
 		move, exceed = exceed, move
 	}
@@ -152,7 +153,7 @@ func placeTier(kinds []kind, t tier, members int, allowed shares, room []int32) 
 				continue
 			}
 			c := cell{arc: n.NumArcs(), kind: int32(k), at: int32(at)}
-			arc := func(capacity, cost int32) {
+			arc := func(capacity int32, cost int64) {
 				if capacity > 0 {
 					n.AddArc(node, place[m], capacity, cost)
 					c.arcs++
@@ -224,8 +225,8 @@ func (x exits) widen(n *mincostflow.Network) {
 // nothing else. In an optimal assignment, the counts of a tier's uncapped members differ by at most
 // one.
 type tier struct {
-	kinds   []int
-	members []int32
+	kinds   []int   // ascending
+	members []int32 // ascending
 }
 
 // tiers splits a group into tiers by repeated minimum cuts. It tries to give every member the even

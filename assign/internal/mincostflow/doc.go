@@ -1,4 +1,4 @@
-// Package mincostflow computes minimum-cost maximum flows in networks with small integer costs.
+// Package mincostflow computes minimum-cost maximum flows in networks with few distinct integer costs.
 //
 // Create a [Network], add all arcs, call [Network.Solve], and read the result with [Network.Flow].
 // The result is deterministic: the order in which arcs were added breaks ties.
@@ -11,6 +11,5 @@
 // in an int32. These conditions are not checked.
 //
 // The algorithm is primal-dual: each phase finds the shortest paths by reduced cost, and saturates
-// them with blocking flows. There is one phase per distinct path cost, and the priority queue has
-// one bucket per unit of cost, so large costs are slow.
+// them with blocking flows. There is one phase per distinct path cost, however large the costs are.
 package mincostflow

@@ -1,6 +1,10 @@
 package mincostflow
 
-import "slices"
+import (
+	"maps"
+	"math"
+	"slices"
+)
 
 // A Network is a directed graph with a capacity, a cost and a flow on each arc. It is not safe for
 // concurrent use.
@@ -10,15 +14,14 @@ type Network struct {
 	// The residual graph: arc i is stored at index 2i, and its reverse at 2i+1.
 	to       []int32 // head node
 	residual []int32 // remaining capacity
-	cost     []int32
+	cost     []int64
 
 	first     []int32 // node → index in order of its first arc
 	order     []int32 // residual arcs, sorted by tail node
-	potential []int32
-	distance  []int32
+	potential []int64
+	distance  []int64
 	level     []int32
 	next      []int32 // node → index in order of the arc to try next
-	buckets   [][]int32
 	queue     []int32
 }
 
@@ -28,13 +31,13 @@ func New(nodes, arcs int) *Network {
 		nodes:    nodes,
 		to:       make([]int32, 0, 2*arcs),
 		residual: make([]int32, 0, 2*arcs),
-		cost:     make([]int32, 0, 2*arcs),
+		cost:     make([]int64, 0, 2*arcs),
 	}
 }
 
 // AddArc adds an arc and returns its number. Arcs are numbered consecutively from 0. capacity and
 // cost must not be negative. AddArc must not be called after Solve.
-func (n *Network) AddArc(from, to, capacity, cost int32) int32 {
+func (n *Network) AddArc(from, to, capacity int32, cost int64) int32 {
 	arc := n.NumArcs()
 	n.to = append(n.to, to, from)
 	n.residual = append(n.residual, capacity, 0)
@@ -70,14 +73,14 @@ func (n *Network) prepare() {
 		n.order[place[from]] = int32(arc)
 		place[from]++
 	}
-	n.potential = make([]int32, n.nodes)
-	n.distance = make([]int32, n.nodes)
+	n.potential = make([]int64, n.nodes)
+	n.distance = make([]int64, n.nodes)
 	n.level = make([]int32, n.nodes)
 	n.next = make([]int32, n.nodes)
 }
 
 // unreached is larger than any distance.
-const unreached = int32(1) << 30
+const unreached = math.MaxInt64
 
 // Solve augments the flow from source to sink to a maximum at minimum cost, and returns the amount
 // that it added. Repeated calls must use the same source and sink.
@@ -95,7 +98,7 @@ func (n *Network) Solve(source, sink int32) (sent int32) {
 	for n.updatePotentials(source, sink) {
 		for n.buildLevels(source, sink) {
 			for {
-				pushed := n.push(source, sink, unreached)
+				pushed := n.push(source, sink, math.MaxInt32)
 				if pushed == 0 {
 					break
 				}
@@ -113,11 +116,16 @@ func (n *Network) updatePotentials(source, sink int32) bool {
 		n.distance[i] = unreached
 	}
 	n.distance[source] = 0
-	n.buckets = append(n.buckets[:0], []int32{source})
-	for d := 0; d < len(n.buckets); d++ {
-		for i := 0; i < len(n.buckets[d]); i++ {
-			node := n.buckets[d][i]
-			if n.distance[node] != int32(d) || node == sink {
+	buckets := map[int64][]int32{0: {source}} // nodes by distance
+	for len(buckets) > 0 {
+		d := slices.Min(slices.Collect(maps.Keys(buckets)))
+		if d >= n.distance[sink] {
+			break
+		}
+		nearest := buckets[d]
+		delete(buckets, d)
+		for _, node := range nearest {
+			if n.distance[node] != d {
 				continue
 			}
 			for _, arc := range n.order[n.first[node]:n.first[node+1]] {
@@ -125,18 +133,12 @@ func (n *Network) updatePotentials(source, sink int32) bool {
 					continue
 				}
 				to := n.to[arc]
-				reached := int32(d) + n.cost[arc] + n.potential[node] - n.potential[to]
+				reached := d + n.cost[arc] + n.potential[node] - n.potential[to]
 				if reached < n.distance[to] {
 					n.distance[to] = reached
-					for int(reached) >= len(n.buckets) {
-						n.buckets = append(n.buckets, nil)
-					}
-					n.buckets[reached] = append(n.buckets[reached], to)
+					buckets[reached] = append(buckets[reached], to)
 				}
 			}
-		}
-		if n.distance[sink] == int32(d) {
-			break
 		}
 	}
 	if n.distance[sink] == unreached {

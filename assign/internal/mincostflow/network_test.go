@@ -25,7 +25,7 @@ func randomNetwork(r *rand.Rand) (*mincostflow.Network, []arc) {
 		if a.to == sink && r.IntN(3) > 0 {
 			a.cost = 0 // can be widened
 		}
-		n.AddArc(a.from, a.to, a.capacity, a.cost)
+		n.AddArc(a.from, a.to, a.capacity, int64(a.cost)<<40) // the scale must not matter
 		arcs = append(arcs, a)
 	}
 	return n, arcs

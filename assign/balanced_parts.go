@@ -1,0 +1,57 @@
+package assign
+
+import (
+	"iter"
+	"maps"
+	"slices"
+)
+
+// A part lists units of one kind.
+type part struct {
+	lane, kind int32
+	units      []int32 // ascending; parts may share it
+}
+
+func (pt part) size() int32 { return int32(len(pt.units)) }
+
+// parts returns a part for each kind that has units.
+func (p *problem) parts() []part {
+	parts := make([]part, 0, len(p.kinds))
+	var numbers []int32
+	for i, l := range p.lanes {
+		for u := int32(len(numbers)); u < l.size; u++ {
+			numbers = append(numbers, u)
+		}
+		if l.kinds == nil {
+			parts = append(parts, part{int32(i), l.same, numbers[:l.size]})
+			continue
+		}
+		for k, units := range groupUnits(numbers[:l.size], l.kinds) {
+			parts = append(parts, part{int32(i), k, units})
+		}
+	}
+	return parts
+}
+
+// groupUnits yields each key with its units, by ascending key. keys is indexed by unit.
+func groupUnits(units, keys []int32) iter.Seq2[int32, []int32] {
+	return func(yield func(int32, []int32) bool) {
+		byKey := make(map[int32][]int32)
+		for _, u := range units {
+			byKey[keys[u]] = append(byKey[keys[u]], u)
+		}
+		for _, key := range slices.Sorted(maps.Keys(byKey)) {
+			if !yield(key, byKey[key]) {
+				return
+			}
+		}
+	}
+}
+
+// units calls visit for each unit of pt, with the member on which it is placed.
+func (p *problem) units(pt part, visit func(unit int, member int32)) {
+	placed := p.placed[pt.lane]
+	for _, u := range pt.units {
+		visit(int(u), placed[u])
+	}
+}
