@@ -24,7 +24,8 @@ type Assignor interface {
 }
 
 // New returns an Assignor with the given protocol name, whose Assign method
-// calls assign.
+// calls assign. If you only need to say which members should get a partition,
+// [Prefer] is shorter, and is balanced and sticky.
 func New(name string, assign func(Group) (Plan, error)) Assignor {
 	return assignorFunc{name, assign}
 }
@@ -44,7 +45,7 @@ type builtin struct{ assignorFunc }
 func call(a Assignor, g Group) (Plan, error) {
 	// Not a marker method, which a user's type would inherit by embedding a built-in assignor.
 	switch a.(type) {
-	case builtin, sticky, partial, Balanced, *Balanced, Rendezvous, *Rendezvous, Failover, *Failover:
+	case builtin, moveLimiter, sticky, partial, Balanced, *Balanced, Rendezvous, *Rendezvous, Failover, *Failover:
 		return a.Assign(g)
 	}
 	plan, err := a.Assign(g.Clone())

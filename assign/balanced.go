@@ -24,11 +24,11 @@ const exactTolerance = 0.001
 // in order of priority:
 //
 //  1. A valid plan that satisfies the constraints: Member.Draining,
-//     CoPartition, Pins, Member.Refused, and the caps Member.MaxPartitions and
-//     Member.MaxWeight. A constraint that cannot be satisfied for a partition
-//     is dropped for that partition and listed in Plan.Unmet. A cap is exceeded
-//     only if no eligible member has room, and then by as few partitions as
-//     possible.
+//     CoPartition, Pins, Member.Refused, the rule of [Prefer], and the caps
+//     Member.MaxPartitions and Member.MaxWeight, in that order. A constraint that
+//     cannot be satisfied for a partition is dropped for that partition and
+//     listed in Plan.Unmet. A cap is exceeded only if no eligible member has
+//     room, and then by as few partitions as possible.
 //  2. Balanced load (weight divided by capacity): minimize the highest load,
 //     then the second highest, and so on.
 //  3. Balance within each topic and each topic class (Topic.Class), unless
@@ -36,7 +36,7 @@ const exactTolerance = 0.001
 //  4. Few partition moves.
 //  5. Rack locality, unless IgnoreRacks is set: partitions go to members in the
 //     rack of the partition leader. This affects which partitions a member
-//     gets, but not how many.
+//     gets, but not how many. RacksFirst ranks this goal above goal 4.
 //
 // With equal weights and equal capacities, Balanced balances partition counts
 // and the result is optimal: no plan has more even counts, and no equally even
@@ -94,6 +94,19 @@ type Balanced struct {
 	// assign a partition to a member in the rack of the partition's leader.
 	IgnoreRacks bool
 
+	// RacksFirst ranks rack locality above few moves, and below balance. Locality
+	// then survives rolling deploys, which move more partitions. A partition whose
+	// leader changes racks can follow it at the next rebalance.
+	//
+	// With equal weights and capacities, no equally balanced plan has more local
+	// partitions, and no equally local one moves fewer. Otherwise RacksFirst has
+	// no effect; see also CoPartition. It cannot be combined with IgnoreRacks.
+	//
+	// Members exchange partitions to improve locality. An exchange that exceeds
+	// MaxMoves takes several plans, and counts are less even in between. It stays
+	// postponed if that would exceed a cap.
+	RacksFirst bool
+
 	// FollowerFetching tells Balanced that members can fetch from follower
 	// replicas (KIP-392). A member in the rack of any replica is then as good as
 	// a member in the leader's rack.
@@ -114,6 +127,8 @@ type Balanced struct {
 	// partition, it goes to a member that satisfies all of them. If there is no
 	// such member, earlier pins take precedence over later pins.
 	Pins []Pin
+
+	rule func(Candidate) bool // see Prefer
 }
 
 // Name returns the protocol name.
@@ -121,7 +136,8 @@ func (b Balanced) Name() string { return cmp.Or(b.ProtocolName, "balanced") }
 
 // Assign returns the target assignment for g. It returns an error if g fails
 // [Group.Check], if Tolerance is neither [Exact] nor a finite, non-negative
-// number, if MaxMoves is negative, or if a pin is invalid.
+// number, if MaxMoves is negative, if RacksFirst and IgnoreRacks are both set,
+// or if a pin is invalid.
 func (b Balanced) Assign(g Group) (Plan, error) {
 	if err := g.Check(); err != nil {
 		return Plan{}, err
@@ -138,7 +154,8 @@ func (b Balanced) Assign(g Group) (Plan, error) {
 		p.planByWeight(&b)
 	}
 	if b.MaxMoves > 0 {
-		p.limitMoves(b.MaxMoves, uniform, false)
+		// Half of a swap improves nothing, but brings the group closer to an optimum that stays the same.
+		p.limitMoves(b.MaxMoves, uniform, p.swapsForRacks)
 	}
 	return p.plan(), nil
 }
@@ -150,6 +167,9 @@ func (b Balanced) check() error {
 	}
 	if b.MaxMoves < 0 {
 		errs = append(errs, fmt.Errorf("assignor %q has invalid MaxMoves %d: use a positive number, or 0 for no limit", b.Name(), b.MaxMoves))
+	}
+	if b.RacksFirst && b.IgnoreRacks {
+		errs = append(errs, fmt.Errorf("assignor %q has both RacksFirst and IgnoreRacks: remove one of them", b.Name()))
 	}
 	for _, pin := range b.Pins {
 		errs = append(errs, pin.check())

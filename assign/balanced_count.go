@@ -19,6 +19,11 @@ func (p *problem) planByCount(b *Balanced) {
 	if !b.IgnoreRacks {
 		r = newRacks(p, b.FollowerFetching)
 	}
+	if b.RacksFirst && r != nil {
+		p.placeRacksFirst(r, !b.IgnoreTopics, room)
+		p.swapsForRacks = true
+		return
+	}
 	if b.IgnoreTopics && r == nil {
 		p.placeByTotals(room)
 		return

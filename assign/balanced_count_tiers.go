@@ -16,7 +16,17 @@ func balanceMixed(kinds []kind, members int, perKind bool, room []int32) {
 			placeTier(merged, t, members, anyShare, room)
 			continue
 		}
-		parts := t.unmerged(of)
+		var parts tier
+		inTier := make([]bool, len(merged))
+		for _, k := range t.kinds {
+			inTier[k] = true
+		}
+		for k := range kinds {
+			if inTier[of[k]] {
+				parts.kinds = append(parts.kinds, k)
+			}
+		}
+		parts.members = t.members
 		// Try even shares first: they usually suffice, and need a network of half the size.
 		if !placeTier(kinds, parts, members, evenShares, room) {
 			placeTier(kinds, parts, members, aboveShares, room)
@@ -25,17 +35,6 @@ func balanceMixed(kinds []kind, members int, perKind bool, room []int32) {
 	if !perKind {
 		splitWant(kinds, merged, of)
 	}
-}
-
-// unmerged converts a tier of merged kinds into one of the original kinds; see mergeKinds.
-func (t tier) unmerged(of []int) tier {
-	original := tier{members: t.members}
-	for k, merged := range of {
-		if _, inTier := slices.BinarySearch(t.kinds, merged); inTier {
-			original.kinds = append(original.kinds, k)
-		}
-	}
-	return original
 }
 
 // mergeKinds merges kinds that have the same eligible members. of maps each kind to its index in

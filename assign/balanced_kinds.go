@@ -30,12 +30,20 @@ func (p *problem) makeKinds(pins []Pin, nonDraining [][]int32) {
 		}
 		l.same = p.newKind(l, eligible)
 		for _, t := range l.topics {
-			for _, pin := range byTopic[p.ix.topics[t].Name] {
+			for _, pin := range pinsOf(p.ix.topics[t], byTopic) {
 				p.pin(l, t, pin)
 			}
 		}
 	}
 	p.applyRefusals()
+}
+
+// pinsOf returns the pins that name a topic, or else those of its whole source.
+func pinsOf(t *Topic, byTopic map[string][]Pin) []Pin {
+	if own := byTopic[t.Name]; len(own) > 0 {
+		return own
+	}
+	return slices.DeleteFunc(slices.Clone(byTopic[t.Source]), func(pin Pin) bool { return pin.Partitions != nil })
 }
 
 func (p *problem) newKind(l *lane, eligible []int32) int32 {

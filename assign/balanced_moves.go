@@ -163,11 +163,11 @@ func (l *moveLimit) reunion() []move {
 	return nil
 }
 
-// first returns any move of at most limit partitions, or nil.
+// first returns any move of at most limit partitions that fits the receiver's caps, or nil.
 func (l *moveLimit) first(limit int) []move {
 	for _, list := range l.from {
 		for _, mv := range list {
-			if int(mv.partitions) <= limit {
+			if int(mv.partitions) <= limit && l.below(mv.to, mv.partitions, mv.weight) {
 				return []move{mv}
 			}
 		}

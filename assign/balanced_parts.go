@@ -19,6 +19,7 @@ func (p *problem) parts() []part {
 	parts := make([]part, 0, len(p.kinds))
 	var numbers []int32
 	for i, l := range p.lanes {
+		numbers = slices.Grow(numbers, max(0, int(l.size)-len(numbers)))
 		for u := int32(len(numbers)); u < l.size; u++ {
 			numbers = append(numbers, u)
 		}
@@ -36,12 +37,17 @@ func (p *problem) parts() []part {
 // groupUnits yields each key with its units, by ascending key. keys is indexed by unit.
 func groupUnits(units, keys []int32) iter.Seq2[int32, []int32] {
 	return func(yield func(int32, []int32) bool) {
-		byKey := make(map[int32][]int32)
+		byKey := make(map[int32]*[]int32) // pointers save a map write per unit
 		for _, u := range units {
-			byKey[keys[u]] = append(byKey[keys[u]], u)
+			list := byKey[keys[u]]
+			if list == nil {
+				list = new([]int32)
+				byKey[keys[u]] = list
+			}
+			*list = append(*list, u)
 		}
 		for _, key := range slices.Sorted(maps.Keys(byKey)) {
-			if !yield(key, byKey[key]) {
+			if !yield(key, *byKey[key]) {
 				return
 			}
 		}

@@ -34,18 +34,22 @@ type problem struct {
 	split        splitNumbers // nil except in LimitMoves
 	leavesSplit  bool         // see Plan.Split
 
-	claimed bool // at least one unit has an owner
-	caps    *caps
+	claimed       bool // at least one unit has an owner
+	swapsForRacks bool // Balanced.RacksFirst took effect
+	caps          *caps
 }
 
 // newProblem applies the constraints of b to g. Their priority is: draining, co-partitioning, pins,
-// refusals. Those that cannot be satisfied are recorded in unmet. Caps are applied later, during
-// placement.
+// refusals, the rule. Those that cannot be satisfied are recorded in unmet. Caps are applied later,
+// during placement.
 func newProblem(g Group, b *Balanced) *problem {
 	p := &problem{ix: newIndex(g)}
 	nonDraining := p.nonDraining()
 	p.makeLanes(b.CoPartition, nonDraining)
 	p.makeKinds(b.Pins, nonDraining)
+	if b.rule != nil {
+		p.applyRule(b)
+	}
 	p.weigh()
 	p.resolveOwners(p.ix.owned())
 	return p

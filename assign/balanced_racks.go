@@ -44,6 +44,7 @@ func newRacks(p *problem, followers bool) *racks {
 	}
 	r.sets = [][]int32{nil}
 	bySet := map[string]int32{"": 0}
+	byRack := make(map[string]int32) // a shortcut for the common case of one replica that counts
 	all := make([]int32, units)
 	var set []int32
 	var key []byte
@@ -56,6 +57,12 @@ func newRacks(p *problem, followers bool) *racks {
 			}
 			if !followers {
 				replicas = replicas[:min(1, len(replicas))]
+			}
+			if len(replicas) == 1 {
+				if n, known := byRack[replicas[0]]; known {
+					r.set[i][u] = n
+					continue
+				}
 			}
 			set = set[:0]
 			for _, rack := range replicas {
@@ -76,6 +83,9 @@ func newRacks(p *problem, followers bool) *racks {
 				r.sets = append(r.sets, slices.Clone(set))
 			}
 			r.set[i][u] = n
+			if len(replicas) == 1 {
+				byRack[replicas[0]] = n
+			}
 		}
 	}
 	if len(r.sets) == 1 {

@@ -22,6 +22,9 @@ const (
 	// ConstraintRefused keeps a partition off members that list it in
 	// Member.Refused.
 	ConstraintRefused Constraint = "refused"
+	// ConstraintPrefer assigns a partition to a member that the rule of [Prefer]
+	// accepts.
+	ConstraintPrefer Constraint = "prefer"
 	// ConstraintDraining assigns no partitions to a draining member.
 	ConstraintDraining Constraint = "draining"
 	// ConstraintMaxPartitions and ConstraintMaxWeight keep a member within its
@@ -38,7 +41,9 @@ type Unmet struct {
 	Reason     string     `json:"reason"` // human-readable
 }
 
-// A Pin restricts partitions of a topic to certain members.
+// A Pin restricts partitions of a topic to certain members. A pin without
+// Partitions also applies to the topic's retry topics (see [Topic.Source]),
+// except those that a pin names.
 type Pin struct {
 	Topic string `json:"topic"`
 

@@ -70,6 +70,10 @@ type Member struct {
 	// JoinData in member.HooksConfig. It comes from another process, so validate
 	// it.
 	Data []byte `json:"data,omitempty"`
+
+	// Leader is true for the group leader, which runs the assignor and the Lead
+	// hook of package member. The built-in assignors ignore it.
+	Leader bool `json:"leader,omitempty"`
 }
 
 // A Topic describes one topic, as seen by the leader.
@@ -94,6 +98,11 @@ type Topic struct {
 	// Racks lists the racks of each partition's replicas, indexed by partition,
 	// with the leader's rack first. An unknown rack is "".
 	Racks [][]string `json:"racks,omitempty"`
+
+	// Source is set for a retry topic, and names the topic whose failed records it
+	// holds. A leader with member.Config.RetryDelays sets it. A retried record
+	// need not have the same partition number in both topics.
+	Source string `json:"source,omitempty"`
 }
 
 // TopicPartitions are partitions of one topic.

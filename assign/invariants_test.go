@@ -42,6 +42,9 @@ func everyAssignor() []guarantees {
 		{assign.Balanced{Pins: []assign.Pin{
 			{Topic: "t00", Partitions: []int32{0, 3, 7, 70}, Label: "tier=gold"}, {Topic: "t01", Instance: "i14"}, {Topic: "t00", Label: "tier=silver"},
 		}}, true, true, 10},
+		{assign.Balanced{RacksFirst: true}, true, true, 6},
+		{assign.Balanced{RacksFirst: true, IgnoreTopics: true, FollowerFetching: true}, true, true, 6},
+		{assign.Prefer("gold", func(c assign.Candidate) bool { return (c.Member.Labels["tier"] == "gold") == (c.Partition%3 == 0) }), true, true, 10},
 		{assign.Balanced{MaxMoves: 2, CoPartition: [][]string{{"t00", "t04"}}}, true, false, 10},
 	}
 }

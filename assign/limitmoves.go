@@ -28,7 +28,7 @@ import "slices"
 // invalid plan (see [Validate]) or to the plan of a [Partial] assignor.
 //
 // With [Balanced], use [Balanced.MaxMoves] instead. Unlike LimitMoves, it never
-// postpones a move that a pin or a cap requires.
+// postpones a move that a pin, a rule or a cap requires.
 func LimitMoves(a Assignor, most int) Assignor {
 	if IsPartial(a) {
 		return a
@@ -57,8 +57,16 @@ func LimitMoves(a Assignor, most int) Assignor {
 		limited.Split = limited.Split || plan.Split
 		return limited, nil
 	}
-	return builtin{assignorFunc{a.Name(), limit}}
+	return moveLimiter{assignorFunc{a.Name(), limit}, a}
 }
+
+type moveLimiter struct {
+	assignorFunc
+	wrapped Assignor
+}
+
+// Unwrap lets package member check the settings of the wrapped assignor.
+func (a moveLimiter) Unwrap() Assignor { return a.wrapped }
 
 // splitNumbers says, by topic and partition, whether a partition that has not moved yet is apart from the same
 // number in a co-partitioned topic. Co-partitioned topics share one slice.

@@ -5,6 +5,10 @@ package assign
 // [Plan.Partial] in each plan, and keeps the assignor's name. No member
 // consumes the unassigned partitions.
 //
+// If a plan assigns some of a topic and none of its retry topic (see
+// [Topic.Source]), the leader of package member gives the retry partitions to
+// the topic's owners, before it calls OnPlan.
+//
 // If a partial assignor fails during a rebalance, package member keeps the
 // current owners and leaves all other partitions unassigned.
 func Partial(a Assignor) Assignor { return partial{a} }
@@ -16,6 +20,9 @@ func IsPartial(a Assignor) bool {
 }
 
 type partial struct{ Assignor }
+
+// Unwrap lets package member check the settings of the wrapped assignor.
+func (a partial) Unwrap() Assignor { return a.Assignor }
 
 func (a partial) Assign(g Group) (Plan, error) {
 	plan, err := call(a.Assignor, g)

@@ -2,6 +2,7 @@ package assign_test
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -14,6 +15,11 @@ import (
 
 // kgoSticky assigns g with franz-go's sticky balancer, after resolving conflicting claims.
 func kgoSticky(t testing.TB, g assign.Group) assign.Plan {
+	t.Helper()
+	return kgoPlan(t, g, kgoBalancer(t, g))
+}
+
+func kgoBalancer(t testing.TB, g assign.Group) *kgo.ConsumerBalancer {
 	t.Helper()
 	owned := g.Ownership()
 	var members []kmsg.JoinGroupResponseMember
@@ -31,6 +37,9 @@ func kgoSticky(t testing.TB, g assign.Group) assign.Plan {
 		}
 		meta := kmsg.NewConsumerMemberMetadata()
 		meta.Version = 3
+		if m.Rack != "" {
+			meta.Rack = &m.Rack
+		}
 		meta.Topics = slices.Compact(slices.Sorted(slices.Values(m.Topics)))
 		meta.UserData = sticky.AppendTo(nil)
 		one := kmsg.NewJoinGroupResponseMember()
@@ -44,6 +53,32 @@ func kgoSticky(t testing.TB, g assign.Group) assign.Plan {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return balancer
+}
+
+// kgoRackBalancer is kgoBalancer with kgo.BalanceRacks. Only a connected client can set these fields otherwise.
+func kgoRackBalancer(t testing.TB, g assign.Group) *kgo.ConsumerBalancer {
+	t.Helper()
+	leaders := make(map[string][]string)
+	for _, topic := range g.Topics {
+		for _, replicas := range topic.Racks {
+			leaders[topic.Name] = append(leaders[topic.Name], replicas[0])
+		}
+	}
+	balancer := kgoBalancer(t, g)
+	for name, value := range map[string]any{"balanceRacks": true, "partitionRacks": leaders} {
+		field := reflect.ValueOf(balancer).Elem().FieldByName(name)
+		if !field.IsValid() {
+			t.Fatalf("got no field %s in kgo.ConsumerBalancer, want one: adapt this test to franz-go", name)
+		}
+		writable := reflect.NewAt(field.Type(), field.Addr().UnsafePointer())
+		writable.Elem().Set(reflect.ValueOf(value))
+	}
+	return balancer
+}
+
+func kgoBalance(t testing.TB, g assign.Group, balancer *kgo.ConsumerBalancer) *kgo.BalancePlan {
+	t.Helper()
 	partitions := make(map[string]int32)
 	for _, topic := range g.Topics {
 		partitions[topic.Name] = topic.Partitions
@@ -52,8 +87,13 @@ func kgoSticky(t testing.TB, g assign.Group) assign.Plan {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return into.(*kgo.BalancePlan)
+}
+
+func kgoPlan(t testing.TB, g assign.Group, balancer *kgo.ConsumerBalancer) assign.Plan {
+	t.Helper()
 	plan := assign.NewPlan(g)
-	for id, topics := range into.(*kgo.BalancePlan).AsMemberIDMap() {
+	for id, topics := range kgoBalance(t, g, balancer).AsMemberIDMap() {
 		for topic, list := range topics {
 			for _, p := range list {
 				plan.Give(id, topic, p)

@@ -183,7 +183,7 @@ func ExampleCheck() {
 	//
 	// g := assign.Group{
 	// 	Members: []assign.Member{
-	// 		{ID: "m01"},
+	// 		{ID: "m01", Leader: true},
 	// 		{ID: "m02", Topics: []string{"t00"}},
 	// 	},
 	// 	Topics: []assign.Topic{
@@ -227,4 +227,19 @@ func TestCheckNamesUnmetForADrainingMember(t *testing.T) {
 	if got := report(allTo(lowestID), assigntest.EqualSubscriptions()); !strings.Contains(got, "Plan.Unmet") {
 		t.Errorf("got %q, want it to name Plan.Unmet", got)
 	}
+}
+
+func TestCheckElectsOneLeader(t *testing.T) {
+	assigntest.Check(t, assign.New("led", func(g assign.Group) (assign.Plan, error) {
+		leaders := 0
+		for _, m := range g.Members {
+			if m.Leader {
+				leaders++
+			}
+		}
+		if leaders != 1 {
+			return assign.Plan{}, fmt.Errorf("got %d leaders, want 1", leaders)
+		}
+		return assign.Sticky().Assign(g)
+	}))
 }

@@ -10,7 +10,8 @@
 // Each history starts with a random group of 1 to 30 members and a few small
 // topics. Members then join, leave, drain, refuse partitions, change their
 // subscriptions and return with stale claims, and topics grow. Each rebalance
-// starts from the assignor's previous plan.
+// starts from the assignor's previous plan. One member is the leader until it
+// leaves.
 //
 // Some groups have unequal subscriptions, missing topics (with 0 partitions),
 // invalid claims, static members, racks, weights, capacities and caps. Members

@@ -35,7 +35,7 @@ func (h *history) start() bool {
 		for i := range g.Members {
 			h.prepare(&g.Members[i], g.Topics)
 		}
-		h.group = withSubscribedTopics(g)
+		h.group = withLeader(withSubscribedTopics(g))
 		if h.config.accepts(h.group) {
 			return true
 		}
@@ -47,7 +47,7 @@ func (h *history) start() bool {
 func (h *history) advance(plan assign.Plan) {
 	g := randomgroup.Owning(h.group, plan)
 	h.change(&g)
-	g = withSubscribedTopics(g)
+	g = withLeader(withSubscribedTopics(g))
 	if !h.config.accepts(g) {
 		g = randomgroup.Owning(h.group, plan)
 	}
@@ -168,6 +168,16 @@ func replaceTopics(g *assign.Group, topics []assign.Topic) {
 		}
 	}
 	g.Topics = slices.Clone(topics)
+}
+
+// withLeader elects a member of g, unless one leads. It draws no random number, which would change the
+// groups that users' assignors have passed.
+func withLeader(g assign.Group) assign.Group {
+	hasLeader := slices.ContainsFunc(g.Members, func(m assign.Member) bool { return m.Leader })
+	if !hasLeader && len(g.Members) > 0 {
+		g.Members[len(g.Topics)%len(g.Members)].Leader = true
+	}
+	return g
 }
 
 // withSubscribedTopics returns g as a leader sees it: with exactly the topics that have a subscriber.

@@ -16,7 +16,7 @@ func shrink(rules contract, c *config, f *failure) *failure {
 		for _, simplify := range simplifications(c, input) {
 			g := input.Clone()
 			simplify(&g)
-			g = withSubscribedTopics(g)
+			g = withLeader(withSubscribedTopics(g))
 			if reflect.DeepEqual(g, input) || !c.accepts(g) {
 				continue
 			}

@@ -1,12 +1,14 @@
 package offline
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"strings"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/assignors"
 )
 
 // Options configure the "balanced" assignor. Start from [DefaultOptions].
@@ -32,6 +34,10 @@ type Options struct {
 	// CoPartition and Pins are as in [assign.Balanced].
 	CoPartition [][]string
 	Pins        []assign.Pin
+
+	// RacksFirst is as in [assign.Balanced], and requires Racks. It also applies to
+	// "cooperative-sticky", which then assigns like a member with kgo.BalanceRacks.
+	RacksFirst bool
 }
 
 // DefaultOptions returns the options used when a problem sets none: per-topic
@@ -51,7 +57,7 @@ func builders() map[string]func(Options) assign.Assignor {
 		"range":              plain(assign.Range()),
 		"roundrobin":         plain(assign.RoundRobin()),
 		"sticky":             plain(assign.Sticky()),
-		"cooperative-sticky": plain(assign.CooperativeSticky()),
+		"cooperative-sticky": Options.cooperativeSticky,
 		"rendezvous":         plain(assign.Rendezvous{}),
 		"failover":           plain(assign.Failover{}),
 		"keep": plain(assign.New("keep", func(g assign.Group) (assign.Plan, error) {
@@ -75,10 +81,10 @@ func Assignors() []string {
 	return names
 }
 
-// Build returns the named assignor. The options apply only to "balanced", but
-// are always validated. Build returns an error if the name is not in
-// [Assignors], Tolerance is negative or not finite, MaxMoves is negative, or a
-// pin is invalid.
+// Build returns the named assignor. Except for RacksFirst, the options apply only
+// to "balanced", but are always validated. Build returns an error if the name is
+// not in [Assignors], Tolerance is negative or not finite, MaxMoves is negative,
+// RacksFirst is set without Racks, or a pin is invalid.
 func Build(name string, o Options) (assign.Assignor, error) {
 	build, known := builders()[name]
 	if !known {
@@ -90,10 +96,20 @@ func Build(name string, o Options) (assign.Assignor, error) {
 	if o.MaxMoves < 0 {
 		return nil, fmt.Errorf("maxMoves is %d; use 1 or more, or omit it for no limit", o.MaxMoves)
 	}
+	if o.RacksFirst && !o.Racks {
+		return nil, errors.New("racks cannot rank first while they are turned off; remove one of the two options")
+	}
 	if _, err := o.balanced().Assign(assign.Group{}); err != nil {
 		return nil, err
 	}
 	return build(o), nil
+}
+
+func (o Options) cooperativeSticky() assign.Assignor {
+	if o.RacksFirst {
+		return assignors.RackSticky{}
+	}
+	return assign.CooperativeSticky()
 }
 
 func (o Options) balanced() assign.Assignor {
@@ -106,6 +122,7 @@ func (o Options) balanced() assign.Assignor {
 		MaxMoves:         o.MaxMoves,
 		IgnoreTopics:     !o.PerTopic,
 		IgnoreRacks:      !o.Racks,
+		RacksFirst:       o.RacksFirst,
 		FollowerFetching: o.FollowerFetching,
 		CoPartition:      o.CoPartition,
 		Pins:             o.Pins,
@@ -116,6 +133,7 @@ func (o Options) balanced() assign.Assignor {
 type optionsLine struct {
 	PerTopic         *bool        `json:"perTopic,omitempty"`
 	Racks            *bool        `json:"racks,omitempty"`
+	RacksFirst       bool         `json:"racksFirst,omitempty"`
 	FollowerFetching bool         `json:"followerFetching,omitempty"`
 	Tolerance        *float64     `json:"tolerance,omitempty"`
 	MaxMoves         int          `json:"maxMoves,omitempty"`
@@ -126,10 +144,10 @@ type optionsLine struct {
 // line returns nil if all options have their default values.
 func (o Options) line() *optionsLine {
 	l := optionsLine{
-		FollowerFetching: o.FollowerFetching, MaxMoves: o.MaxMoves,
+		RacksFirst: o.RacksFirst, FollowerFetching: o.FollowerFetching, MaxMoves: o.MaxMoves,
 		CoPartition: o.CoPartition, Pins: o.Pins,
 	}
-	same := !o.FollowerFetching && o.MaxMoves == 0 && len(o.CoPartition) == 0 && len(o.Pins) == 0
+	same := !o.RacksFirst && !o.FollowerFetching && o.MaxMoves == 0 && len(o.CoPartition) == 0 && len(o.Pins) == 0
 	if !o.PerTopic {
 		l.PerTopic, same = &o.PerTopic, false
 	}

@@ -106,6 +106,7 @@ func (r *reader) topic() assign.Topic {
 		{"weights", false, func() { t.Weights = r.weights() }},
 		{"class", false, func() { t.Class = r.string() }},
 		{"racks", false, func() { t.Racks = list(r, r.racks) }},
+		{"source", false, func() { t.Source = r.string() }},
 	})
 	return t
 }
@@ -126,6 +127,7 @@ func (r *reader) member() assign.Member {
 		{"draining", false, func() { m.Draining = r.boolean() }},
 		{"refused", false, func() { m.Refused = list(r, r.topicPartitions) }},
 		{"data", false, func() { m.Data = r.bytes() }},
+		{"leader", false, func() { m.Leader = r.boolean() }},
 	})
 	return m
 }
@@ -154,6 +156,7 @@ func (r *reader) options() Options {
 		}},
 		{"coPartition", false, func() { o.CoPartition = list(r, func() []string { return list(r, r.string) }) }},
 		{"pins", false, func() { o.Pins = list(r, r.pin) }},
+		{"racksFirst", false, func() { o.RacksFirst = r.boolean() }},
 	})
 	return o
 }

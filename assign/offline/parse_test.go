@@ -93,7 +93,7 @@ func TestEveryMemberFieldSurvivesARoundTrip(t *testing.T) {
 	partition := []assign.TopicPartitions{{Topic: "t", Partitions: []int32{0}}}
 	want := assign.Member{
 		ID: "m", Instance: "i", Rack: "r", Topics: []string{"t"}, Owned: partition, Generation: 3, Capacity: 2, MaxPartitions: 4,
-		MaxWeight: 5, Labels: map[string]string{"a": "b"}, Draining: true, Refused: partition, Data: []byte{0xff, 0},
+		MaxWeight: 5, Labels: map[string]string{"a": "b"}, Draining: true, Refused: partition, Data: []byte{0xff, 0}, Leader: true,
 	}
 	for field, value := range reflect.ValueOf(want).Fields() {
 		if value.IsZero() {

@@ -126,3 +126,26 @@ func TestAssignorFailureBecomesError(t *testing.T) {
 		t.Error("got no error for an invalid plan, want one")
 	}
 }
+
+func TestRacksFirstAndSourcesSurviveARoundTrip(t *testing.T) {
+	p, err := Parse([]byte(`{"id":"x","topics":[{"name":"t","partitions":2,"racks":[["b"],["a"]],"source":"s"}],
+		"members":[{"id":"a","rack":"a","topics":["t"],"owned":[{"topic":"t","partitions":[0]}]},
+		{"id":"b","rack":"b","topics":["t"],"owned":[{"topic":"t","partitions":[1]}]}],
+		"assignors":["balanced","cooperative-sticky"],"options":{"racksFirst":true}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	line, err := p.MarshalJSON()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if again, err := Parse(line); err != nil || !again.Options.RacksFirst || again.Group.Topics[0].Source != "s" {
+		t.Errorf("got %+v and the error %v, want %+v", again, err, p)
+	}
+	results, err := Solver{}.Solve(p)
+	for _, name := range p.Assignors {
+		if got := results[name].Stats.RackLocal; got != 2 {
+			t.Errorf("%s: got %d local partitions and the error %v, want 2", name, got, err)
+		}
+	}
+}

@@ -35,6 +35,12 @@ func New(nodes, arcs int) *Network {
 	}
 }
 
+// AddNode adds a node and returns its number. It must not be called after Solve.
+func (n *Network) AddNode() int32 {
+	n.nodes++
+	return int32(n.nodes - 1)
+}
+
 // AddArc adds an arc and returns its number. Arcs are numbered consecutively from 0. capacity and
 // cost must not be negative. AddArc must not be called after Solve.
 func (n *Network) AddArc(from, to, capacity int32, cost int64) int32 {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -97,6 +98,7 @@ func (r *planner) plan(ctx context.Context, in *inspect.Inspector, id string, fl
 	if !ok {
 		return answer, nil
 	}
+	markRetryTopics(changed.Topics, id)
 	r.warnOfUnusedOptions(changed, options)
 	problem := offline.Problem{ID: id, Group: changed, Assignors: flags.assignors, Options: options}
 	results, err := offline.Solver{Settle: flags.settle}.Solve(problem)
@@ -108,6 +110,16 @@ func (r *planner) plan(ctx context.Context, in *inspect.Inspector, id string, fl
 		ID: id, Results: results, Before: group.Problem.Ownership(), Problem: problem,
 		group: group.Seen, current: group.Problem, assignors: flags.assignors,
 		weightUnit: group.Unit, settled: flags.settle,
+	}
+}
+
+// markRetryTopics sets the source of the group's retry topics, if they have the default names.
+func markRetryTopics(topics []assign.Topic, group string) {
+	for i, t := range topics {
+		withoutDelay := strings.TrimRight(t.Name, "0123456789")
+		if source, isRetry := strings.CutSuffix(withoutDelay, "-"+group+"-retry-"); isRetry {
+			topics[i].Source = source
+		}
 	}
 }
 

@@ -27,6 +27,7 @@ type planFlags struct {
 	svg        string
 
 	perTopic, racks, followers bool
+	racksFirst                 bool
 	tolerance                  float64
 	maxMoves                   int
 	coPartition, pins          []string
@@ -64,7 +65,8 @@ the exit code is 1.
 Assignors:
 ` + strings.Join(offline.Assignors(), ", ") + `.
 --per-topic, --racks, --follower-fetching, --tolerance, --max-moves, --co-partition and
---pin apply only to balanced.
+--pin apply only to balanced. --racks-first also applies to cooperative-sticky, where it
+previews kgo.BalanceRacks.
 
 Needs DESCRIBE on the group and on the topics.`,
 		Example: `  groupctl -b localhost:9092 plan orders --add-members 2
@@ -84,6 +86,7 @@ Needs DESCRIBE on the group and on the topics.`,
 	set.StringVar(&flags.svg, "svg", "", "write an SVG of the assignment before and after to this file")
 	set.BoolVar(&flags.perTopic, "per-topic", true, "also balance each topic separately")
 	set.BoolVar(&flags.racks, "racks", true, "prefer partitions whose leader is in the member's rack")
+	set.BoolVar(&flags.racksFirst, "racks-first", false, "move partitions to members in their leader's rack, as far as balance allows; needs equal weights")
 	set.BoolVar(&flags.followers, "follower-fetching", false, "members fetch from any replica in their rack (KIP-392)")
 	set.Float64Var(&flags.tolerance, "tolerance", assign.DefaultTolerance, "how far a member's load may deviate from its fair share before partitions move, as a fraction; 0 is exact")
 	set.IntVar(&flags.maxMoves, "max-moves", 0, "maximum number of partitions to move (default: unlimited)")
@@ -117,7 +120,7 @@ func checkOfflineFlags(command *cobra.Command, args []string) error {
 		return exit.Usagef("use a group or --input, not both; got the group %q", args[0])
 	}
 	for _, name := range []string{
-		"assignor", "weights", "add-members", "remove", "svg", "per-topic", "racks", "follower-fetching",
+		"assignor", "weights", "add-members", "remove", "svg", "per-topic", "racks", "racks-first", "follower-fetching",
 		"tolerance", "max-moves", "co-partition", "pin",
 	} {
 		if command.Flags().Changed(name) {
@@ -146,7 +149,7 @@ func (f planFlags) check(command *cobra.Command) error {
 // options validates the flags and converts them to assignor options.
 func (f planFlags) options() (offline.Options, error) {
 	o := offline.Options{
-		PerTopic: f.perTopic, Racks: f.racks, FollowerFetching: f.followers,
+		PerTopic: f.perTopic, Racks: f.racks, RacksFirst: f.racksFirst, FollowerFetching: f.followers,
 		Tolerance: f.tolerance, MaxMoves: f.maxMoves,
 	}
 	for _, group := range f.coPartition {

@@ -1,0 +1,121 @@
+package assign
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"slices"
+)
+
+// A Candidate is a partition and a member that could own it; see [Prefer].
+type Candidate struct {
+	// Topic is the partition's topic. Weights and Racks cover every partition, so
+	// Topic.Racks[Partition][0] is the rack of its leader, or "" if that is unknown.
+	//
+	// For a retry topic, Name is that of its [Topic.Source], so that a rule for a
+	// topic also applies to its retries. The other fields, and Partition, are the
+	// retry topic's own.
+	Topic     Topic
+	Partition int32
+	Member    Member
+}
+
+// Prefer returns an assignor with the given protocol name that gives each
+// partition to a member that rule accepts. Among those members, it balances
+// load with few moves. The result is a [Balanced], whose other fields you can
+// set. A nil rule accepts every member.
+//
+// The rule ranks below subscriptions, draining, co-partitioning, pins and
+// refusals: it sees only the members that they allow. It ranks above caps,
+// balance and MaxMoves; use [LimitMoves] to pace the moves that it requires. If
+// it conflicts for co-partitioned topics, the alphabetically first topic wins.
+//
+// A rule is no guarantee of isolation. If it accepts nobody, the partition goes
+// to a member that it rejected, and [Plan.Unmet] lists that with
+// [ConstraintPrefer]. A leader's fallback plan ignores the rule.
+//
+// Assign calls rule on the caller's goroutine, with a copy of the group. The
+// rule must be deterministic, and safe for concurrent use with AutoBalance. It
+// is called for each pair of partition and member, so the time grows with their
+// product. For groups far above 100 members and 10,000 partitions, use
+// [Balanced.Pins], which are matched once per member.
+func Prefer(name string, rule func(Candidate) bool) Balanced {
+	return Balanced{ProtocolName: name, rule: rule}
+}
+
+// applyRule restricts each unit to the eligible members that b's rule accepts.
+func (p *problem) applyRule(b *Balanced) {
+	shown := p.shownToRule()
+	reason := fmt.Sprintf("the rule %q accepts no eligible member", b.Name())
+	var accepted []int32
+	for i := range p.lanes {
+		l := &p.lanes[i]
+		kinds := kindsByMembers{problem: p, lane: l, known: make(map[string]int32)}
+		for _, t := range l.topics {
+			for u := range shown.Topics[t].Partitions {
+				eligible := p.kinds[l.kind(u)].eligible
+				candidate := Candidate{Topic: shown.Topics[t], Partition: u}
+				accepted = accepted[:0]
+				for _, m := range eligible {
+					candidate.Member = shown.Members[m]
+					if b.rule(candidate) {
+						accepted = append(accepted, m)
+					}
+				}
+				if len(accepted) == 0 {
+					p.reportUnmet(t, u, ConstraintPrefer, reason)
+				} else if len(accepted) < len(eligible) {
+					l.setKind(u, kinds.of(accepted))
+				}
+			}
+		}
+	}
+}
+
+// shownToRule returns a copy of the group in the order of the index, with topics as Candidate describes them.
+func (p *problem) shownToRule() Group {
+	var g Group
+	for _, m := range p.ix.members {
+		g.Members = append(g.Members, *m)
+	}
+	for _, t := range p.ix.topics {
+		g.Topics = append(g.Topics, *t)
+	}
+	g = g.Clone()
+	unknown := []string{""}
+	for i := range g.Topics {
+		t := &g.Topics[i]
+		t.Name = cmp.Or(t.Source, t.Name)
+		t.Weights = t.EffectiveWeights()
+		racks := make([][]string, t.Partitions)
+		copy(racks, t.Racks)
+		for n := range racks {
+			if len(racks[n]) == 0 {
+				racks[n] = unknown
+			}
+		}
+		t.Racks = racks
+	}
+	return g
+}
+
+// kindsByMembers creates one kind of a lane for each distinct list of members.
+type kindsByMembers struct {
+	problem *problem
+	lane    *lane
+	known   map[string]int32
+	key     []byte // reused
+}
+
+func (s *kindsByMembers) of(members []int32) int32 {
+	s.key = s.key[:0]
+	for _, m := range members {
+		s.key = binary.AppendUvarint(s.key, uint64(m))
+	}
+	k, known := s.known[string(s.key)]
+	if !known {
+		k = s.problem.newKind(s.lane, slices.Clone(members))
+		s.known[string(s.key)] = k
+	}
+	return k
+}

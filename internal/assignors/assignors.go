@@ -1,0 +1,80 @@
+// Package assignors holds what members and dry runs need to know about the built-in assignors.
+package assignors
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/groupkit/groupkit/assign"
+)
+
+// RackSticky is assign.CooperativeSticky with assign.Balanced.RacksFirst, as kgo.BalanceRacks selects it.
+type RackSticky struct{}
+
+// Name implements assign.Assignor.
+func (RackSticky) Name() string { return assign.CooperativeSticky().Name() }
+
+// Assign implements assign.Assignor. It ignores weights, capacities and caps.
+func (RackSticky) Assign(g assign.Group) (assign.Plan, error) {
+	g.Members = slices.Clone(g.Members)
+	for i := range g.Members {
+		m := &g.Members[i]
+		m.Capacity, m.MaxPartitions, m.MaxWeight = 0, 0, 0
+	}
+	g.Topics = slices.Clone(g.Topics)
+	for i := range g.Topics {
+		g.Topics[i].Weights = nil
+	}
+	return assign.Balanced{IgnoreTopics: true, RacksFirst: true}.Assign(g)
+}
+
+// An Input is a part of a group that not every assignor uses.
+type Input int
+
+// The inputs.
+const (
+	Weights Input = iota
+	Capacity
+	Caps
+	Racks // as a reason to move partitions
+)
+
+// Ignores reports whether a is a built-in assignor that does not use an input.
+func Ignores(a assign.Assignor, input Input) bool {
+	if b, ok := AsBalanced(a); ok {
+		return input == Racks && !b.RacksFirst
+	}
+	a = unwrap(a)
+	switch {
+	case hasTypeOf(a, RackSticky{}), hasTypeOf(a, assign.Range()) && a.Name() == assign.Range().Name():
+		return input != Racks
+	case hasTypeOf(a, assign.Rendezvous{}, &assign.Rendezvous{}):
+		return input != Capacity
+	}
+	return hasTypeOf(a, assign.RoundRobin(), assign.Sticky(), assign.Failover{}, &assign.Failover{})
+}
+
+// AsBalanced returns the assign.Balanced that a is, also inside assign.LimitMoves or assign.Partial.
+func AsBalanced(a assign.Assignor) (assign.Balanced, bool) {
+	switch b := unwrap(a).(type) {
+	case assign.Balanced:
+		return b, true
+	case *assign.Balanced:
+		if b != nil {
+			return *b, true
+		}
+	}
+	return assign.Balanced{}, false
+}
+
+// unwrap removes the built-in wrappers. A user's wrapper may have the same method, and use any input.
+func unwrap(a assign.Assignor) assign.Assignor {
+	for assign.IsPartial(a) || hasTypeOf(a, assign.LimitMoves(assign.Range(), 1)) {
+		a = a.(interface{ Unwrap() assign.Assignor }).Unwrap()
+	}
+	return a
+}
+
+func hasTypeOf(a assign.Assignor, samples ...assign.Assignor) bool {
+	return slices.ContainsFunc(samples, func(b assign.Assignor) bool { return reflect.TypeOf(a) == reflect.TypeOf(b) })
+}
