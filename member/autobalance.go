@@ -2,10 +2,9 @@ package member
 
 import (
 	"errors"
-	"reflect"
-	"slices"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/assignors"
 )
 
 // A Load is what a member with Config.AutoBalance has measured about itself.
@@ -70,7 +69,7 @@ func (cfg *Config) unmeasuredAssignor() assign.Assignor {
 	if len(cfg.Protocols) > 0 {
 		return nil
 	}
-	return assign.CooperativeSticky()
+	return cfg.stickyAssignor()
 }
 
 // checkAutoBalance rejects the options that contradict AutoBalance.
@@ -94,8 +93,8 @@ func (cfg *Config) checkAutoBalance() error {
 	return errors.Join(errs...)
 }
 
-// ignoresWeights reports whether a is a built-in assignor that does not use assign.Topic.Weights.
+// ignoresWeights reports whether a is a built-in assignor that does not use assign.Topic.Weights. A partial
+// one does not count, because released versions accept it with AutoBalance.
 func ignoresWeights(a assign.Assignor) bool {
-	unweighted := []assign.Assignor{assign.Range(), assign.RoundRobin(), assign.Sticky(), assign.Rendezvous{}, &assign.Rendezvous{}, assign.Failover{}, &assign.Failover{}}
-	return slices.ContainsFunc(unweighted, func(b assign.Assignor) bool { return reflect.TypeOf(a) == reflect.TypeOf(b) })
+	return !assign.IsPartial(a) && assignors.Ignores(a, assignors.Weights)
 }

@@ -30,7 +30,7 @@ import (
 // Config configures a Group. See member.HooksConfig for the fields of the same name.
 type Config struct {
 	Protocols []groupmeta.Protocol
-	Planner   planner.Config // without Events, Panicked, WeightsName, MoveInterval and WatchesLoad
+	Planner   planner.Config // without Events, Panicked, RetrySource, WeightsName, MoveInterval and WatchesLoad
 	Traits    []byte         // encoded
 	JoinData  func() []byte  // may be nil
 
@@ -78,6 +78,8 @@ type Owner struct {
 	StoreToken func(t *leadership.Term, owned func() (generation int32, partitions []assign.TopicPartitions), blocked func()) (retry func())
 	// RetryDelay returns how long records wait in a topic before they are due.
 	RetryDelay func(topic string) time.Duration
+	// RetrySource is planner.Config.RetrySource.
+	RetrySource func(topic string) string
 	// AutoBalance is nil unless the option is set. It requires Scaler and ObserveOnly.
 	AutoBalance *autobalance.Policy
 	Scaler      *autobalance.Scaler
@@ -148,6 +150,9 @@ func New(cfg Config) *Group {
 	plan := cfg.Planner
 	plan.Events = cfg.Events
 	plan.Panicked = cfg.Panicked
+	if cfg.Owner != nil {
+		plan.RetrySource = cfg.Owner.RetrySource
+	}
 	plan.WeightsName = "Weights"
 	if plan.Weights == nil && cfg.ReplanOnLoad.Every > 0 {
 		plan.Weights, plan.WeightsName = g.lagWeights, "the request for the group's lag"

@@ -159,6 +159,10 @@ func (g *Group) leadLocked(r *planner.Rebalance) (started *term) {
 	if r.HasUnconfirmedCounts() && g.ctx.Err() == nil {
 		g.background.Go(func() { g.recheckCounts(r) })
 	}
+	if r.HasViolations() && g.ctx.Err() == nil {
+		isCurrent := func() bool { return g.lastAdopted() == r }
+		g.background.Go(func() { r.LogViolations(g.ctx, isCurrent) })
+	}
 	return started
 }
 

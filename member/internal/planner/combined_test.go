@@ -19,7 +19,7 @@ import (
 
 func TestCombinedFeaturesKeepTheLimitAndConverge(t *testing.T) {
 	seen := make(map[string]int)
-	for random := range randomtest.Cases(t, 100) {
+	for random := range randomtest.Cases(t, 200) {
 		synctest.Test(t, func(t *testing.T) {
 			g := newRandomGroup(t, random, seen)
 			g.step()
@@ -39,6 +39,7 @@ func TestCombinedFeaturesKeepTheLimitAndConverge(t *testing.T) {
 	for _, what := range []string{"fallbacks", "holds", "refusals", "handovers", "paced steps"} {
 		randomtest.Showed(t, what, seen[what], 20)
 	}
+	randomtest.Showed(t, "canaries", seen["canaries"], 5)
 }
 
 // A randomGroup is a model of a group whose leader has a random combination of features.
@@ -50,6 +51,7 @@ type randomGroup struct {
 	partitions int32
 	limit      int
 	sendsData  bool
+	hasRule    bool
 	faults     map[string]callbackFault // by callback
 	postponed  int                      // by the assignor in the current step
 
@@ -115,9 +117,30 @@ func (g *randomGroup) newWeights() WeightsFunc {
 	}
 }
 
+// canary is the name of the member that the rule restricts.
+const canary = "a"
+
+// addRacks puts each member in the rack of its name.
+func addRacks(group assign.Group) {
+	for i, m := range group.Members {
+		group.Members[i].Rack = m.Labels["name"]
+	}
+	t := &group.Topics[0]
+	for p := range t.Partitions {
+		t.Racks = append(t.Racks, []string{string('a' + p%3)})
+	}
+}
+
 func (g *randomGroup) newAssignor() assign.Assignor {
-	limited := pick[assign.Assignor](g.random, assign.Balanced{MaxMoves: g.limit}, assign.LimitMoves(assign.Balanced{}, g.limit),
+	preferring := assign.Prefer("canary", func(c assign.Candidate) bool { return c.Member.Labels["name"] != canary || c.Partition%4 == 0 })
+	preferring.RacksFirst = pick(g.random, false, true)
+	local := assign.Balanced{RacksFirst: true, MaxMoves: g.limit, IgnoreTopics: pick(g.random, false, true)}
+	limited := pick[assign.Assignor](g.random, local, assign.Balanced{MaxMoves: g.limit}, assign.LimitMoves(assign.Balanced{}, g.limit),
 		assign.LimitMoves(assign.CooperativeSticky(), g.limit), assign.LimitMoves(assign.Rendezvous{}, g.limit))
+	g.hasRule = pick(g.random, false, false, true)
+	if g.hasRule { // MaxMoves does not apply to the moves that a rule requires
+		limited = assign.LimitMoves(preferring, g.limit)
+	}
 	partial := pick(g.random, false, false, true)
 	a := assign.New("limited", func(group assign.Group) (assign.Plan, error) {
 		if err := g.fail("the assignor"); err != nil {
@@ -126,6 +149,7 @@ func (g *randomGroup) newAssignor() assign.Assignor {
 		if partial {
 			group.Topics[0].Partitions--
 		}
+		addRacks(group)
 		plan, err := limited.Assign(group)
 		plan.Partial = partial
 		if g.sendsData {
@@ -270,6 +294,12 @@ func (g *randomGroup) wantConverged() {
 		g.t.Errorf("got the failure %v, the withheld partitions %v and %d postponed moves, want none", err, g.adopted.sent.Withheld, g.postponed)
 	}
 	for _, m := range g.members {
+		if g.hasRule && m.name == canary && len(g.adopted.target.Unmet) == 0 {
+			g.seen["canaries"]++
+			if slices.ContainsFunc(m.owned, func(p int32) bool { return p%4 != 0 }) {
+				g.t.Errorf("got the partitions %v for the canary, want multiples of 4", m.owned)
+			}
+		}
 		if g.sendsData && m.data != m.id {
 			g.t.Errorf("got the data %q for %s, want its ID", m.data, m.id)
 		}

@@ -56,6 +56,8 @@ type Config struct {
 
 	// HonorRefusals moves partitions away from members that refuse them, even if the assignor does not.
 	HonorRefusals bool
+	// RetrySource returns the source of a retry topic, or "" for another topic. It may be nil.
+	RetrySource func(topic string) string
 
 	Events   *events.Emitter
 	Panicked safecall.PanicFunc

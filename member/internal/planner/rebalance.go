@@ -84,6 +84,7 @@ type Rebalance struct {
 	failure     error // see Failure
 	retryDelay  time.Duration
 	convergence convergence
+	violations  []violation
 
 	withheldForIsolated bool
 }
@@ -142,6 +143,10 @@ func (r *Rebalance) Read(members []kmsg.JoinGroupResponseMember) map[string]stru
 // SetBalanceInfo implements kgo.GroupMemberBalancerInfo.
 func (r *Rebalance) SetBalanceInfo(info kgo.BalanceInfo) {
 	r.info = info
+	for i := range r.group.Members {
+		m := &r.group.Members[i]
+		m.Leader = m.ID == info.LeaderID
+	}
 	r.emit(events.Event{Kind: events.Elected})
 	for _, m := range r.isolated {
 		r.emit(events.Event{Kind: events.Isolated, Subject: m.id, Err: m.err})
@@ -175,6 +180,7 @@ func (r *Rebalance) BalanceOrError(partitions map[string]int32) (kgo.IntoSyncAss
 		}
 		r.retryDelay = r.planner.retries.next(r.failure, time.Now())
 	}
+	r.violations = r.findViolations(previous, time.Now())
 	r.sent = r.target
 	r.sent.Assignment = maps.Clone(r.target.Assignment)
 	if !revoked {
@@ -272,7 +278,7 @@ func (r *Rebalance) emit(e events.Event) {
 // come from the client's metadata cache, which currentCounts has just tried to refresh.
 func (r *Rebalance) describeTopics(partitions map[string]int32) {
 	for _, name := range slices.Sorted(maps.Keys(r.topics)) {
-		r.group.Topics = append(r.group.Topics, assign.Topic{Name: name, Partitions: partitions[name], Class: r.planner.cfg.Classes[name]})
+		r.group.Topics = append(r.group.Topics, assign.Topic{Name: name, Partitions: partitions[name], Class: r.planner.cfg.Classes[name], Source: r.sourceOf(name)})
 	}
 	hasRacks := slices.ContainsFunc(r.group.Members, func(m assign.Member) bool { return m.Rack != "" })
 	if !hasRacks || r.info.Topics == nil || r.info.Brokers == nil {

@@ -81,6 +81,20 @@ func (c *Config) Delay(topic string) time.Duration {
 	return 0
 }
 
+// Source returns the topic of which name would be a retry topic, or "". Unlike Lookup, it also recognizes
+// the topics of other members.
+func (c *Config) Source(name string) string {
+	if len(c.Delays) == 0 {
+		return ""
+	}
+	suffix := c.suffix()
+	at := strings.LastIndex(name, suffix)
+	if at < 0 || !nameEnding.MatchString(name[at+len(suffix):]) {
+		return ""
+	}
+	return name[:at]
+}
+
 // hasRetries reports whether a subscribed topic has retry topics.
 func (c *Config) hasRetries(topic string) bool {
 	return !c.IsAuxiliary(topic)

@@ -113,3 +113,12 @@ func TestCheck(t *testing.T) {
 		}
 	}
 }
+
+func TestSourceRecognizesTheRetryTopicsOfOtherMembers(t *testing.T) {
+	c := Config{Group: "g", Topics: []string{"own"}, Delays: []time.Duration{time.Second}}
+	for name, want := range map[string]string{"own-g-retry-1000": "own", "other-g-retry-5": "other", "own": "", "own-h-retry-1000": "", "own-g-retry-x": ""} {
+		if got := c.Source(name); got != want {
+			t.Errorf("got the source %q for %s, want %q", got, name, want)
+		}
+	}
+}

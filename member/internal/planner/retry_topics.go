@@ -1,0 +1,90 @@
+package planner
+
+import (
+	"slices"
+
+	"github.com/groupkit/groupkit/assign"
+)
+
+// sourceOf returns the subscribed topic whose retries a topic holds, or "".
+func (r *Rebalance) sourceOf(topic string) string {
+	if r.planner.cfg.RetrySource == nil {
+		return ""
+	}
+	source := r.planner.cfg.RetrySource(topic)
+	if _, subscribed := r.topics[source]; !subscribed {
+		return ""
+	}
+	return source
+}
+
+// addOmittedRetries gives the retry topics that a valid partial plan omits entirely to the owners of their
+// sources. Otherwise, failed records would never be retried. It modifies plan.
+func addOmittedRetries(review *assign.Review, g assign.Group, plan assign.Plan) (assign.Plan, error) {
+	omitted := omittedRetries(g, plan.Assignment)
+	if len(omitted) == 0 {
+		return plan, nil
+	}
+	added, err := assign.Balanced{}.Assign(retryGroup(g, plan.Assignment, omitted))
+	if err != nil {
+		return plan, err
+	}
+	for id, list := range added.Assignment {
+		for _, tp := range list {
+			if _, isRetry := omitted[tp.Topic]; isRetry {
+				plan.Assignment[id] = append(slices.Clip(plan.Assignment[id]), tp)
+			}
+		}
+	}
+	for _, unmet := range added.Unmet {
+		if _, isRetry := omitted[unmet.Topic]; isRetry {
+			plan.Unmet = append(plan.Unmet, unmet)
+		}
+	}
+	plan.Assignment.Sort()
+	return plan, review.Validate(plan)
+}
+
+// omittedRetries returns, by name and without weights, the retry topics of which no partition is assigned.
+func omittedRetries(g assign.Group, a assign.Assignment) map[string]assign.Topic {
+	omitted := make(map[string]assign.Topic)
+	for _, t := range g.Topics {
+		if t.Source != "" {
+			t.Weights = nil
+			omitted[t.Name] = t
+		}
+	}
+	for _, list := range a {
+		for _, tp := range list {
+			delete(omitted, tp.Topic)
+		}
+	}
+	return omitted
+}
+
+// retryGroup returns a group in which members subscribe only to the omitted retry topics of their own
+// sources. A private topic stands for each member's other partitions, so that they count toward its cap.
+func retryGroup(g assign.Group, a assign.Assignment, omitted map[string]assign.Topic) (retries assign.Group) {
+	for _, t := range omitted {
+		retries.Topics = append(retries.Topics, t)
+	}
+	for _, m := range g.Members {
+		owns := make(map[string]bool)
+		for _, tp := range a[m.ID] {
+			owns[tp.Topic] = true
+		}
+		// The space is invalid in a real name. It also sorts first, and Balanced blames the last topics for a cap.
+		private := assign.Topic{Name: " " + m.ID, Partitions: int32(a.Count(m.ID))}
+		topics := []string{private.Name}
+		for _, name := range m.Topics {
+			if t, isRetry := omitted[name]; isRetry && owns[t.Source] {
+				topics = append(topics, name)
+			}
+		}
+		m.Topics = topics
+		m.Capacity, m.MaxWeight = 0, 0 // balance by count
+		retries.Members = append(retries.Members, m)
+		retries.Topics = append(retries.Topics, private)
+	}
+	return retries
+}
