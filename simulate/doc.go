@@ -89,6 +89,8 @@
 //	ObserveOnly    half of those start with it, and SetObserveOnly is called on random members
 //	Data           JoinData changes with each JoinGroup, and OnPlan returns it, unless the group mixes protocols
 //	Balancer       a kgo client with member.Balancer and a topic of its own comes and goes, and sometimes leads
+//	racks          processes are in three racks, like the brokers, and use kgo.BalanceRacks or RacksFirst
+//	Prefer         a rule keeps partition 0 of each topic off the leader, which is checked when the group is idle
 //	scramble       handlers, OrderKey, OnFailure, monitors, assignors, OnPlan, Weights and OnEvent overwrite their arguments
 //
 // At all times:

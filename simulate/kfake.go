@@ -41,6 +41,7 @@ func (k *kfakeConnection) request(frame []byte) []byte {
 	}
 	response := k.roundTrip(frame)
 	if key == kmsg.Metadata && response != nil {
+		response = k.c.spreadRacks(frame, response, version)
 		return k.c.hideFenced(frame, response, version)
 	}
 	if key == kmsg.OffsetForLeaderEpoch && response != nil {

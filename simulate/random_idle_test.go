@@ -74,6 +74,7 @@ func (w *randomRun) checkIdle(stopProducing func()) {
 		w.checkHandlers()
 	}
 	w.checkData()
+	w.checkRule()
 	w.calm = false
 }
 

@@ -26,6 +26,7 @@ var runPartitions = map[string]int32{"t": 4, "u": 1}
 // A processConfig is the configuration of a process, which a restart keeps or changes.
 type processConfig struct {
 	instance string // empty for a dynamic member
+	rack     string
 	topics   []string
 	traits   member.Traits
 	kip848   bool
@@ -67,6 +68,9 @@ type runProcess struct {
 func (w *randomRun) newConfig() (config processConfig) {
 	if w.kind == "Elect" {
 		return processConfig{priority: int32(w.roll(3)), observer: w.observers && w.roll(4) == 0}
+	}
+	if w.racks {
+		config.rack = rackName(w.roll(3))
 	}
 	if w.static && w.roll(2) == 0 {
 		config.instance = fmt.Sprint("i", w.started+1)
@@ -215,6 +219,9 @@ func (w *randomRun) options(p *runProcess) []kgo.Opt {
 	if p.instance != "" {
 		options = append(options, kgo.InstanceID(p.instance))
 	}
+	if p.rack != "" {
+		options = append(options, kgo.Rack(p.rack), kgo.BalanceRacks())
+	}
 	return options
 }
 
@@ -226,8 +233,14 @@ func (w *randomRun) hooksConfig(p *runProcess) member.HooksConfig {
 	if w.data && !p.kip848 {
 		w.exchangeData(p, &cfg)
 	}
+	hooksNeedRacks := w.racks && w.kind == "Hooks" // they have no default assignor
 	if w.traits {
-		cfg.Protocols = []member.Protocol{{Assignor: assign.Balanced{}}}
+		cfg.Protocols = []member.Protocol{{Assignor: assign.Balanced{RacksFirst: w.racks}}}
+	} else if hooksNeedRacks {
+		cfg.Protocols = []member.Protocol{{Assignor: assign.Balanced{ProtocolName: assign.CooperativeSticky().Name(), RacksFirst: true}}}
+	}
+	if w.prefers && !p.kip848 {
+		cfg.Protocols = w.preferProtocols()
 	}
 	return cfg
 }
@@ -236,11 +249,11 @@ func (w *randomRun) hooksConfig(p *runProcess) member.HooksConfig {
 func (w *randomRun) addCallbacks(cfg *member.HooksConfig, autoBalance bool) {
 	if cfg.Protocols == nil {
 		sticky := assign.CooperativeSticky()
-		if autoBalance {
-			sticky = assign.Balanced{ProtocolName: sticky.Name()}
+		if autoBalance || w.racks {
+			sticky = assign.Balanced{ProtocolName: sticky.Name(), RacksFirst: w.racks}
 		}
 		if w.retries {
-			cfg.Protocols = []member.Protocol{{Assignor: assign.Balanced{}}}
+			cfg.Protocols = []member.Protocol{{Assignor: assign.Balanced{RacksFirst: w.racks}}}
 		}
 		cfg.Protocols = append(cfg.Protocols, member.Protocol{Assignor: sticky})
 	}

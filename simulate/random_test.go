@@ -126,7 +126,8 @@ func TestRandomizedRun(t *testing.T) {
 		load.policy = false
 		load.stored = false // Start would override the reset
 	}
-	load.plain = load.plain && !selected.mixed // only a classic group elects it
+	load.prefers = load.prefers && !selected.traits // a rule outranks the caps that such a run checks
+	load.plain = load.plain && !selected.mixed      // only a classic group elects it
 	if load.kind == "Elect" {
 		pace.rebalance = 3 * pace.session // the default of ElectionConfig
 	}

@@ -15,6 +15,8 @@ type workload struct {
 	data  bool   // members send JoinData, and leaders Plan.Data
 	plain bool   // a client with member.Balancer comes and goes
 
+	racks     bool // processes have kgo.Rack and kgo.BalanceRacks, and Balanced has RacksFirst
+	prefers   bool // the assignor is assign.Prefer
 	scrambles bool // callbacks overwrite their arguments
 
 	// With Run only.
@@ -60,6 +62,9 @@ func drawWorkload(seed uint64) workload {
 	l.policy = l.deadLetters && !l.pauses && oneIn(2) // resuming a stopped partition would end its pause
 	l.observes = l.balances && oneIn(2)
 	l.defers = l.kind == "Run" && !l.stored && seed%5 != 4 // most of the default seeds
+	if l.kind != "Elect" {
+		l.racks, l.prefers = oneIn(2), oneIn(2)
+	}
 	return l
 }
 
@@ -73,7 +78,7 @@ func (l workload) String() string {
 		{"RetryDelays", l.retries}, {"forward", l.forwards}, {"Pause", l.pauses}, {"Seek", l.seeks},
 		{"RunPartitions", l.partitions}, {"stored", l.stored}, {"WarmUp", l.warm}, {"Data", l.data}, {"Balancer", l.plain},
 		{"AutoBalance", l.balances}, {"ObserveOnly", l.observes}, {"scramble", l.scrambles}, {"OrderKey", l.orderKey}, {"policy", l.policy},
-		{"deferred", l.defers},
+		{"deferred", l.defers}, {"racks", l.racks}, {"Prefer", l.prefers},
 	} {
 		if feature.on {
 			names = append(names, feature.name)
