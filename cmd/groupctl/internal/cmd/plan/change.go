@@ -7,10 +7,10 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
-	"github.com/groupkit/groupkit/cmd/groupctl/internal/output"
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/act"
 	"github.com/groupkit/groupkit/inspect/live"
+	"github.com/groupkit/groupkit/internal/memberid"
 )
 
 // change applies --remove and --add-members to a copy of the group.
@@ -66,7 +66,7 @@ func findMember(members []assign.Member, who string) (found int, several bool) {
 	}
 	for i, m := range members {
 		switch {
-		case output.ShortID(m.ID) != who:
+		case !memberid.IsShortFor(who, m.ID):
 		case found >= 0:
 			return -1, true
 		default:
