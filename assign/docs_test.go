@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// The assignor in the custom assignor guide must match ExampleNew.
+// The whole plan in the custom assignor guide must match ExampleNew.
 func TestDocsShowTheExample(t *testing.T) {
 	page, err := os.ReadFile("../docs/library/custom-assignors.md")
 	if err != nil {
@@ -16,7 +16,8 @@ func TestDocsShowTheExample(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, rest, _ := strings.Cut(string(page), "```go\n")
+	_, section, _ := strings.Cut(string(page), "## Writing the whole plan")
+	_, rest, _ := strings.Cut(section, "```go\n")
 	shown, _, found := strings.Cut(rest, "```")
 	if !found {
 		t.Fatal("got no Go code block in the page, want one")

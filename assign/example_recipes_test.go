@@ -19,7 +19,21 @@ func twoMembers(topics ...assign.Topic) assign.Group {
 	return assign.Group{Members: []assign.Member{{ID: "a", Topics: names}, {ID: "b", Topics: names}}, Topics: topics}
 }
 
+// Canaries get every 32nd partition, and the other members share the rest.
+func ExamplePrefer() {
+	canary := assign.Prefer("canary", func(c assign.Candidate) bool {
+		return (c.Member.Labels["track"] == "canary") == (c.Partition%32 == 0)
+	})
+
+	g := twoMembers(assign.Topic{Name: "orders", Partitions: 100})
+	g.Members[0].Labels = map[string]string{"track": "canary"}
+	plan, err := canary.Assign(g)
+	fmt.Println(plan.Assignment["a"], plan.Assignment.Count("b"), err)
+	// Output: [{orders [0 32 64 96]}] 96 <nil>
+}
+
 // A batch job consumes only the partitions that have new data, as OLake does.
+// This recipe is not sticky: a change of members can move every partition.
 func ExamplePartial() {
 	chosen := map[string][]int32{"orders": {1, 4, 5}}
 	assignor := assign.Partial(assign.New("chosen", func(g assign.Group) (assign.Plan, error) {
@@ -41,7 +55,8 @@ func ExamplePartial() {
 
 // Only some partitions receive writes, as in Grafana Tempo. Each member gets an
 // even share of those. Inactive partitions may still have a backlog, so they are
-// spread separately. Call Replan when the active set changes.
+// spread separately. Call Replan when the active set changes. Unlike Tempo's
+// balancer, this recipe is not sticky: a change of members moves most partitions.
 func ExampleNew_activePartitions() {
 	active := func(partition int32) bool { return partition%5 == 0 }
 	assignor := assign.New("active", func(g assign.Group) (assign.Plan, error) {
@@ -87,7 +102,7 @@ func ExampleNew_activePartitions() {
 }
 
 // Each tenant has several topics, as in the OpenTelemetry Collector, and every
-// member should serve an even share of each tenant.
+// member should serve an even share of each tenant. Balanced keeps it sticky.
 func ExampleBalanced_tenants() {
 	assignor := assign.New("tenants", func(g assign.Group) (assign.Plan, error) {
 		g = g.Clone()

@@ -72,6 +72,7 @@ func ExampleMember() {
 }
 
 // A hot standby: each topic goes to the subscriber with the lowest number in its "priority" label.
+// It is not sticky: everything moves when a member with a lower number joins.
 func ExampleNew() {
 	priority := func(m assign.Member) int {
 		if m.Draining {

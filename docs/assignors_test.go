@@ -21,7 +21,10 @@ var sampleAssignors = []struct {
 	start   string // of the sample's first statement
 	options string // of assigntest.Check
 }{
-	{"README.md", "byNumber :=", ""},
+	{"README.md", "canary :=", `Label("track", "canary", "")`},
+	{"docs/start/quick-start.md", "canary :=", `Label("track", "canary", "")`},
+	{"docs/library/custom-assignors.md", "canary :=", `Label("track", "canary", "")`},
+	{"docs/library/custom-assignors.md", "lighter :=", ""},
 	{"docs/library/custom-assignors.md", "priority :=", `Label("priority", "1", "2", "")`},
 	{"integration/cluster/failover_test.go", "bySize :=", `Label("size", "small", "large")`},
 	{"assign/example_recipes_test.go", "chosen :=", simpleSample + `, Topics(assign.Topic{Name: "orders", Partitions: 6})`},
@@ -30,8 +33,8 @@ var sampleAssignors = []struct {
 	{"member/example_test.go", "even :=", simpleSample},
 }
 
-// sampleAssignor matches the code up to the end of an assign.New call, and captures its variable.
-var sampleAssignor = regexp.MustCompile(`(?s)^.*?(\w+) := (?:assign\.Partial\()?assign\.New\(.*?\n\t{1,2}return [^\n]*(?:nil|\(g\))\n\t?\}\)+`)
+// sampleAssignor matches the code up to the end of an assign.New or assign.Prefer call, and captures its variable.
+var sampleAssignor = regexp.MustCompile(`(?s)^.*?(\w+) := (?:assign\.Partial\()?assign\.(?:Prefer\(.*?|New\(.*?\n\t{1,2}return [^\n]*(?:nil|\(g\)))\n\t?\}\)+`)
 
 // The samples are local variables, so this test copies their source into another test.
 func TestSampleAssignorsFollowTheContract(t *testing.T) {
@@ -52,7 +55,7 @@ func TestSampleAssignorsFollowTheContract(t *testing.T) {
 	}
 	for page, text := range pages(t) {
 		snippets := strings.Join(goFence.FindAllString(text, -1), "")
-		if got := strings.Count(snippets, "assign.New("); got != listed[page] {
+		if got := strings.Count(snippets, "assign.New(") + strings.Count(snippets, "assign.Prefer("); got != listed[page] {
 			t.Errorf("%s has %d assignors, want the %d in sampleAssignors", page, got, listed[page])
 		}
 	}

@@ -39,7 +39,10 @@ func TestReadmeShowsQuickstart(t *testing.T) {
 		}
 		return string(match[1])
 	}
-	got := find("../README.md", "(?ms)^```go\n(.*?)^```$")
+	consumer := find("../README.md", "(?ms)^```go\n(.*?)^```$")
+	hooks := find("../README.md", "(?ms)^```go\n.*?^```go\n(.*?)^```$")
+	const create = "m, err := member.New"
+	got := strings.Replace(consumer, create, "\n"+hooks+"\n"+create, 1)
 	want := find("quickstart/main.go", `(?ms)^func run\([^\n]*\n(.*?)^}$`)
 	want = regexp.MustCompile(`(?m)^\t`).ReplaceAllString(want, "")
 	want = strings.Replace(want, "brokers...", `"localhost:9092"`, 1) // the default of -brokers

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"log/slog"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -84,6 +85,7 @@ func ExampleErrTermDone() {
 			}
 			return member.ErrTermDone // called again in the next term
 		},
+		Logger: slog.Default(),
 		OnEvent: func(e member.Event) {
 			if e.Kind == member.EventLeadDone {
 				close(done)

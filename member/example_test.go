@@ -21,6 +21,7 @@ func ExampleBalancer() {
 	}
 	defer cluster.Close()
 
+	// This assignor is not sticky: a change of members can move every partition.
 	even := assign.Partial(assign.New("even", func(g assign.Group) (assign.Plan, error) {
 		plan := assign.NewPlan(g)
 		members := plan.Assignment.Members() // all subscribe to the same topics

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"log/slog"
 	"strings"
 	"sync"
 	"time"
@@ -23,7 +24,7 @@ func Example_autoBalance() {
 	m := mustNew(member.Config{
 		Group: "billing", Topics: []string{"orders"}, Client: client,
 		AutoBalance: true,
-		HooksConfig: member.HooksConfig{OnEvent: func(e member.Event) { // optional
+		HooksConfig: member.HooksConfig{Logger: slog.Default(), OnEvent: func(e member.Event) { // optional
 			switch e.Kind {
 			case member.EventLoadRebalance: // a member is falling behind, and moving partitions helps
 				for _, load := range e.Loads {
@@ -177,7 +178,7 @@ func Example_retriesAndDeadLetters() {
 		RetryDelays:     []time.Duration{200 * time.Millisecond}, // usually seconds or minutes
 		DeadLetterTopic: "orders.dead",
 		OnFailure:       member.DeadLetterPermanent,
-		HooksConfig: member.HooksConfig{OnEvent: func(e member.Event) {
+		HooksConfig: member.HooksConfig{Logger: slog.Default(), OnEvent: func(e member.Event) {
 			if e.Kind == member.EventDeadLettered {
 				fmt.Printf("dead-lettered offset %d: %v\n", e.Offset, e.Err)
 			}

@@ -1,5 +1,6 @@
 // Command quickstart consumes the topic orders with a custom assignor and a leader hook. It is the
 // sample in the README. Start it more than once to see partitions and leadership move.
+// TRACK=canary in the environment makes a member the canary.
 package main
 
 import (
@@ -7,10 +8,8 @@ import (
 	"flag"
 	"fmt"
 	"log"
-	"log/slog"
 	"os"
 	"os/signal"
-	"slices"
 	"strings"
 	"syscall"
 
@@ -31,45 +30,27 @@ func main() {
 }
 
 func run(ctx context.Context, brokers []string) error {
-	// The assignor runs on the group leader when the group rebalances.
-	byNumber := assign.New("by-number", func(g assign.Group) (assign.Plan, error) {
-		plan := assign.NewPlan(g)
-		for _, topic := range g.Topics {
-			var active, draining []string
-			for _, m := range g.Members {
-				subscribed := slices.Contains(m.Topics, topic.Name)
-				if subscribed && m.Draining {
-					draining = append(draining, m.ID)
-				} else if subscribed {
-					active = append(active, m.ID)
-				}
-			}
-			if len(active) == 0 {
-				active = draining // every partition needs an owner
-			}
-			slices.Sort(active)
-			for p := range topic.Partitions {
-				plan.Give(active[int(p)%len(active)], topic.Name, p)
-			}
-		}
-		return plan, nil
-	})
-
-	m, err := member.New(member.Config{
+	config := member.Config{
 		Group:  "billing",
 		Topics: []string{"orders"},
 		Client: []kgo.Opt{kgo.SeedBrokers(brokers...)},
-		HooksConfig: member.HooksConfig{
-			Logger:    slog.Default(),
-			Protocols: []member.Protocol{{Assignor: byNumber}},
-			// Lead runs on one member at a time.
-			Lead: func(ctx context.Context, term member.Term) error {
-				fmt.Printf("leading with fencing token %d\n", term.FencingToken().Number)
-				<-ctx.Done()
-				return nil
-			},
-		},
+	}
+
+	// A canary gets only partition 0. The rest stays balanced, with few moves.
+	canary := assign.Prefer("canary", func(c assign.Candidate) bool {
+		return c.Member.Labels["track"] != "canary" || c.Partition == 0
 	})
+	config.Protocols = []member.Protocol{{Assignor: canary}}
+	config.Traits.Labels = map[string]string{"track": os.Getenv("TRACK")}
+
+	// Lead runs on one member at a time.
+	config.Lead = func(ctx context.Context, term member.Term) error {
+		fmt.Printf("leading with fencing token %d\n", term.FencingToken().Number)
+		<-ctx.Done()
+		return nil
+	}
+
+	m, err := member.New(config)
 	if err != nil {
 		return err
 	}

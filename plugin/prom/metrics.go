@@ -4,6 +4,7 @@
 //
 //	metrics := prom.New("orders")
 //	config.OnEvent = metrics.Observe
+//	config.Logger = slog.Default() // OnEvent turns the default warnings off
 //	config.Monitors = append(config.Monitors, metrics.Monitor)
 //	m, err := member.New(config)
 //	…

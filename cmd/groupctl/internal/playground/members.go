@@ -26,8 +26,8 @@ func assignors() []assign.Assignor {
 	return []assign.Assignor{assign.New("by-number", byNumber), assign.CooperativeSticky(), assign.Sticky(), assign.RoundRobin(), assign.Range()}
 }
 
-// byNumber is the demo's custom assignor, the same as in examples/quickstart: partition p goes to
-// member p modulo the member count.
+// byNumber is the demo's custom assignor: partition p goes to member p modulo the member count.
+// That is easy to follow on screen, but not sticky.
 func byNumber(g assign.Group) (assign.Plan, error) {
 	members := slices.SortedFunc(slices.Values(g.Members), func(a, b assign.Member) int {
 		return cmp.Compare(a.ID, b.ID)

@@ -63,7 +63,7 @@ func runTour(ctx context.Context, options tourOptions) (seen bool, err error) {
 		d.line(red, "\nThe demo failed: "+failure.Error())
 	case err == nil:
 		d.line(bold, fmt.Sprintf("\nCompleted all %d steps in %.0f seconds.", steps, time.Since(began).Seconds()))
-		d.line("", "The assignor and Lead are in examples/quickstart. To stop brokers and members")
+		d.line("", "For an assignor and Lead, see examples/quickstart. To stop brokers and members")
 		d.line("", "yourself, run: groupctl demo --web")
 	}
 	return failure == nil && err == nil, err
