@@ -2,8 +2,8 @@ package output
 
 import "github.com/groupkit/groupkit/internal/memberid"
 
-// ShortID truncates the UUID in a member ID. The result is a prefix of the ID.
-func ShortID(id string) string { return memberid.Short(id) }
+// ShortID truncates the UUIDs in a member ID.
+func ShortID(id string) string { return memberid.Compact(id) }
 
 // ShortIDs returns a function that formats member IDs. It shortens an ID unless that would make it
 // ambiguous among ids.

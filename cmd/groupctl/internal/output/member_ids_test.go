@@ -27,3 +27,11 @@ func TestShortIDs(t *testing.T) {
 		t.Errorf("got %s and %s, want the known ID shortened and the other in full", shown(a), shown(b))
 	}
 }
+
+func TestShortIDsOfKafkaStreams(t *testing.T) {
+	const id = "app-7285a6c3-b5c0-4f28-b590-f2588575f5f6-StreamThread-1-consumer-310c3349-77fe-4156-9d32-602b2dead304"
+	const want = "app-7285a6c3...StreamThread-1-consumer-310c3349"
+	if got := ShortIDs([]string{id})(id); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

@@ -83,3 +83,11 @@ func TestDiagnosisShortensMemberIDs(t *testing.T) {
 		}
 	}
 }
+
+func TestDiagnosisShortensStreamsClientIDs(t *testing.T) {
+	const client = "app-7285a6c3-b5c0-4f28-b590-f2588575f5f6-StreamThread-1-consumer"
+	short := shortNames(explain.Diagnosis{Verdicts: []explain.Verdict{{Members: []watch.MemberRef{{ClientID: client}}}}})
+	if got, want := short(`"`+client+`" left`), `"app-7285a6c3...StreamThread-1-consumer" left`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
