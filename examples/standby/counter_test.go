@@ -50,3 +50,24 @@ func TestCounterStaysExactThroughATakeover(t *testing.T) {
 		}
 	}
 }
+
+func TestCounterIgnoresAWriteThatLostItsLastByte(t *testing.T) {
+	c := newCounter(newJournal(t.TempDir(), firstOrders, 0, 0), slog.New(slog.DiscardHandler))
+	if _, err := c.Start(t.Context(), member.FencingToken{Number: 1}); err != nil {
+		t.Fatal(err)
+	}
+	record := &kgo.Record{Key: []byte("a")}
+	if err := c.journal.append(t.Context(), change{Writer: c.writer, Keys: [][]byte{record.Key}, Next: 1}); err != nil {
+		t.Fatal(err)
+	}
+	file, err := os.Stat(c.journal.path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Truncate(c.journal.path, file.Size()-1); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.Handle(t.Context(), []*kgo.Record{record}); err != nil || c.total != 1 {
+		t.Errorf("the retry returned %v with a total of %d, want nil and 1", err, c.total)
+	}
+}

@@ -47,7 +47,8 @@ func (j *journal) append(ctx context.Context, c change) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(file, "\n%s\n", line) // the first newline ends a line that a crash has cut short
+	// The separator invalidates the line of a failed write, even if that lacks only its newline.
+	_, err = fmt.Fprintf(file, "#\n%s\n", line)
 	return errors.Join(err, file.Close())
 }
 
@@ -79,7 +80,7 @@ func (j *journal) read(ctx context.Context, apply func(change)) error {
 		}
 		j.position += int64(len(line))
 		var c change
-		if json.Unmarshal(line, &c) == nil { // otherwise the line is empty, or its write never completed
+		if json.Unmarshal(line, &c) == nil { // otherwise the line is a separator, or its write never completed
 			apply(c)
 		}
 	}
