@@ -69,16 +69,20 @@ func (c *cache) setStandbys(numbers []int32) {
 // open lends a partition's state to a handler, once it is loaded. RunPartitions has at most one handler per
 // partition at a time.
 func (c *cache) open(ctx context.Context, k key) (member.PartitionHandler, error) {
-	c.mu.Lock()
-	e := c.entryLocked(k)
-	e.borrowed = true
-	c.mu.Unlock()
-
+	e := c.borrow(k)
 	if err := e.replica.awaitLoad(ctx); err != nil {
 		c.release(e)
 		return nil, err
 	}
 	return handler{replica: e.replica, release: func() { c.release(e) }}, nil
+}
+
+func (c *cache) borrow(k key) *entry {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e := c.entryLocked(k)
+	e.borrowed = true
+	return e
 }
 
 func (c *cache) release(e *entry) {

@@ -125,3 +125,27 @@ func TestCacheReportsOnlyCompleteCopiesOfCurrentTopics(t *testing.T) {
 		}
 	})
 }
+
+type panickingState struct{ state }
+
+func (panickingState) Sync(context.Context) error { panic("corrupt row") }
+
+func TestCacheTreatsAPanicInALoadAsAnError(t *testing.T) {
+	inCache(t, func(t *testing.T, c *testCache) {
+		c.newState = func(key) state { return panickingState{c} }
+		if _, err := c.open(t.Context(), firstOrders); err == nil || !strings.Contains(err.Error(), "corrupt row") {
+			t.Errorf("open returned %v, want the panic as an error", err)
+		}
+	})
+}
+
+func TestCacheUnlocksAfterAPanicInOpen(t *testing.T) {
+	c := newCache(func(key) state { panic("unknown topic") }, time.Minute, slog.Default())
+	defer func() {
+		_ = recover() // as RunPartitions does
+		if !c.mu.TryLock() {
+			t.Error("the cache is locked, want it free for JoinData")
+		}
+	}()
+	_, _ = c.open(t.Context(), firstOrders)
+}

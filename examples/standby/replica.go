@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"runtime/debug"
 	"sync"
 	"time"
 
@@ -20,7 +21,7 @@ const (
 // A state is one copy of a partition's state. Its methods are never called concurrently.
 type state interface {
 	// Sync reads the changes in the store since the last call, so the first call loads everything. It must not
-	// write, and must return when ctx is canceled. It is called again after an error or a cancellation.
+	// write, and must return when ctx is canceled. It is called again after an error, a panic or a cancellation.
 	// ctx has no deadline, so give each request to the store a timeout.
 	Sync(ctx context.Context) error
 
@@ -77,7 +78,7 @@ func (r *replica) startRefresh() {
 func (r *replica) refresh(ctx context.Context) {
 	delay := refreshInterval
 	for {
-		err := r.state.Sync(ctx)
+		err := r.syncState(ctx)
 		if ctx.Err() != nil {
 			return
 		}
@@ -93,6 +94,17 @@ func (r *replica) refresh(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// syncState returns a panic as an error, as RunPartitions does. Otherwise one partition's corrupt state would
+// crash each member that loads it.
+func (r *replica) syncState(ctx context.Context) (err error) {
+	defer func() {
+		if value := recover(); value != nil {
+			err = fmt.Errorf("panic in Sync: %v\n%s", value, debug.Stack())
+		}
+	}()
+	return r.state.Sync(ctx)
 }
 
 // record applies the result of an attempt to reach a stage, and returns the previous stage.
