@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/member"
@@ -27,6 +28,9 @@ type consumer struct {
 	limit  int
 	logger *slog.Logger
 	joined bool // only onAssigned uses it
+
+	// replans carries the hooks' reasons for a rebalance to the member. A hook can run before member is set.
+	replans chan string
 }
 
 // newConsumer creates a member whose topics are all joined: partitions with the same number have the same
@@ -40,11 +44,14 @@ func newConsumer(config member.Config, limit int, newState func(key) state) (*co
 		return nil, errors.New("standbys need Config.WarmUp: set it to about twice the time of a load")
 	case config.JoinData != nil || config.OnPlan != nil:
 		return nil, errors.New("standbys use Config.JoinData and Config.OnPlan: leave them unset")
+	case config.Hold.For > 0:
+		return nil, errors.New("standbys cannot take over partitions that Config.Hold reserves: leave it unset")
 	case limit < 0 || limit > maxStandbys:
 		return nil, fmt.Errorf("invalid limit of %d standbys per member: use 0 to %d", limit, maxStandbys)
 	}
 	c := &consumer{topics: config.Topics, limit: limit, logger: cmp.Or(config.Logger, slog.Default())}
 	c.cache = newCache(newState, config.WarmUp, c.logger)
+	c.replans = make(chan string, 1)
 
 	if len(config.Protocols) == 0 {
 		// With the default assignor's name, a rolling deploy can add standbys to a running group.
@@ -67,6 +74,10 @@ func newConsumer(config member.Config, limit int, newState func(key) state) (*co
 	if c.member, err = member.New(config); err != nil {
 		return nil, err
 	}
+	if patterns, _ := c.member.Client().OptValue(kgo.ConsumeRegex).(bool); patterns {
+		err := errors.New("standbys cannot be used with kgo.ConsumeRegex: list the topics in Config.Topics")
+		return nil, errors.Join(err, c.member.Close(context.Background()))
+	}
 	return c, nil
 }
 
@@ -74,8 +85,9 @@ func newConsumer(config member.Config, limit int, newState func(key) state) (*co
 func (c *consumer) run(ctx context.Context) error {
 	// The cache outlasts ctx, because the member still consumes during a handover.
 	background, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	var sweeper sync.WaitGroup
-	sweeper.Go(func() {
+	var running sync.WaitGroup
+	running.Go(func() { c.forwardReplans(background) })
+	running.Go(func() {
 		for background.Err() == nil {
 			c.updateTopics(background)
 			c.cache.sweep()
@@ -86,7 +98,7 @@ func (c *consumer) run(ctx context.Context) error {
 		return c.cache.open(ctx, key{p, member.TopicID(ctx)})
 	})
 	cancel()
-	sweeper.Wait()
+	running.Wait()
 	c.cache.close()
 	return err
 }
@@ -117,7 +129,7 @@ func (c *consumer) onAssigned(e member.Event) {
 
 	// A restarted static member gets its partitions back without a rebalance, but has lost their state.
 	if !c.joined && len(e.Assigned) > 0 {
-		c.member.Replan("a standby may be ready before the new process")
+		c.requestReplan("a standby may be ready before the new process")
 	}
 	c.joined = true
 }
@@ -130,7 +142,25 @@ func (c *consumer) onPlan(_ context.Context, rebalance member.Rebalance) (assign
 	// The leader continues postponed moves by itself only after a plan that moves something.
 	postponed := plan.Postponed > rebalance.Proposed.Postponed
 	if postponed && plan.Assignment.Equal(rebalance.Problem.Ownership()) {
-		c.member.Replan("balancing once the promoted standbys have started")
+		c.requestReplan("balancing once the promoted standbys have started")
 	}
 	return plan, nil
+}
+
+func (c *consumer) requestReplan(reason string) {
+	select {
+	case c.replans <- reason:
+	default: // the pending request covers this one
+	}
+}
+
+func (c *consumer) forwardReplans(ctx context.Context) {
+	for {
+		select {
+		case reason := <-c.replans:
+			c.member.Replan(reason)
+		case <-ctx.Done():
+			return
+		}
+	}
 }

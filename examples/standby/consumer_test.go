@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/member"
@@ -304,4 +305,35 @@ type plainHandler struct{ state }
 func (h plainHandler) Close(context.Context, error) error {
 	h.Discard()
 	return nil
+}
+
+func TestStandbysRejectUnsupportedSettings(t *testing.T) {
+	inGroup(t, 1, orders, func(g *testGroup) {
+		for setting, change := range map[string]func(*member.Config){
+			"WarmUp":       func(c *member.Config) { c.WarmUp = 0 },
+			"JoinData":     func(c *member.Config) { c.JoinData = report{}.encode },
+			"Hold":         func(c *member.Config) { c.Hold.For = time.Minute },
+			"ConsumeRegex": func(c *member.Config) { c.Client = append(c.Client, kgo.ConsumeRegex()) },
+		} {
+			config := newConfig("group", orders, slog.New(slog.DiscardHandler))
+			config.Client = append(config.Client, g.cluster.Client()...)
+			change(&config)
+			c, err := newConsumer(config, maxStandbys, nil)
+			if err == nil {
+				_ = c.member.Close(g.t.Context())
+			}
+			if err == nil || !strings.Contains(err.Error(), setting) {
+				g.t.Errorf("got the error %v, want one that names %s", err, setting)
+			}
+		}
+	})
+}
+
+// The member starts to join before member.New returns.
+func TestStandbyHooksDoNotNeedTheMember(t *testing.T) {
+	c := &consumer{cache: newCache(nil, time.Minute, slog.Default()), replans: make(chan string, 1)}
+	c.onAssigned(member.Event{Data: encodeStandbys(nil), Assigned: []assign.TopicPartitions{{Topic: "orders", Partitions: []int32{0}}}})
+	if len(c.replans) != 1 {
+		t.Error("no rebalance is requested, want one")
+	}
 }
