@@ -81,7 +81,7 @@ func newExhaustive(g assign.Group, options assign.Balanced, rule func(assign.Can
 	return e
 }
 
-// score returns the goals of Balanced in their order; lower is better. A sum of squares measures unevenness.
+// score returns the goals of Balanced in their order; lower is better. Unevenness counts pairs on one member.
 func (e *exhaustive) score(chosen []int) []int {
 	var aboveCaps, uneven, unevenTopics, remote, moved int
 	for i, s := range e.slots {

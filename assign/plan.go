@@ -17,7 +17,9 @@ type Plan struct {
 	Withheld []Withheld `json:"withheld,omitempty"`
 
 	// Unmet lists the constraints that could not be satisfied, with one entry
-	// per partition. These partitions are still assigned.
+	// per partition. These partitions are still assigned. The leader of package
+	// member logs the pins, rules and caps that its final plans list for a minute,
+	// so an OnPlan that builds a new plan should copy this field.
 	Unmet []Unmet `json:"unmet,omitempty"`
 
 	// Data holds application data to send to members with their assignments, by

@@ -293,8 +293,9 @@ func (g *randomGroup) wantConverged() {
 	if err := g.adopted.Failure(); err != nil || !g.adopted.IsComplete() || g.postponed > 0 {
 		g.t.Errorf("got the failure %v, the withheld partitions %v and %d postponed moves, want none", err, g.adopted.sent.Withheld, g.postponed)
 	}
+	takesAnything := func(m *modelMember) bool { return m.name != canary && !m.draining && len(m.refused) == 0 }
 	for _, m := range g.members {
-		if g.hasRule && m.name == canary && len(g.adopted.target.Unmet) == 0 {
+		if g.hasRule && m.name == canary && slices.ContainsFunc(g.members, takesAnything) {
 			g.seen["canaries"]++
 			if slices.ContainsFunc(m.owned, func(p int32) bool { return p%4 != 0 }) {
 				g.t.Errorf("got the partitions %v for the canary, want multiples of 4", m.owned)
