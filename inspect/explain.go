@@ -56,8 +56,10 @@ const (
 // for a minute or more in that case.
 //
 // While polling, it samples the group's offsets, once a second or at most 30 times. Afterwards it
-// reads the lag as [Inspector.DescribeGroups] does with [GroupDetails.Age]. This finds stalled
-// partitions, growing lag and overloaded members. If Explaining.For is at least 5 seconds, and the
+// reads the lag as [Inspector.DescribeGroups] does with [GroupDetails.Age]. For lagging
+// partitions, it looks up the log end offsets at the times of earlier commits, with up to 34
+// ListOffsets requests per leader. This finds stalled partitions, growing lag, abandoned topics and
+// overloaded members, whatever the commit interval. If Explaining.For is at least 5 seconds, and the
 // group is then rebalancing or has not committed a partition with lag, polling lasts about 7 seconds
 // or more, which exceeds the default commit interval of most clients.
 //

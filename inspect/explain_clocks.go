@@ -26,16 +26,17 @@ type clocks struct {
 	producers   map[rpc.PartitionID]time.Duration
 }
 
-// producerClocks measures the producers' clocks in idle partitions, by the timestamp of a record that
+// producerClocks measures the producers' clocks in lagging partitions, by the timestamp of a record that
 // arrived between two samples.
 func (in *Inspector) producerClocks(ctx context.Context, samples lagSamples) map[rpc.PartitionID]time.Duration {
 	var positions []oldest.Position
 	ends := map[rpc.PartitionID]int64{}
 	topics := map[string]bool{}
-	for p := range samples.idle() {
-		if from, end := samples[0].offsets[p].end, samples[len(samples)-1].offsets[p].end; from < end {
-			positions = append(positions, oldest.Position{PartitionID: p, At: from})
-			ends[p], topics[p.Topic] = end, true
+	for p, last := range samples[len(samples)-1].offsets {
+		first := samples[0].offsets[p]
+		if first.hasLag() && last.hasLag() && first.end < last.end {
+			positions = append(positions, oldest.Position{PartitionID: p, At: first.end})
+			ends[p], topics[p.Topic] = last.end, true
 		}
 	}
 	if len(positions) == 0 {
@@ -52,13 +53,22 @@ func (in *Inspector) producerClocks(ctx context.Context, samples lagSamples) map
 		}
 		after, by := samples.arrival(position.PartitionID, record.Offset)
 		ahead[position.PartitionID] = 0
-		if record.Written.Before(after.Add(-clockTolerance)) {
+		if record.Written.Before(after.Add(-time.Second)) {
 			ahead[position.PartitionID] = record.Written.Sub(after)
-		} else if record.Written.After(by.Add(clockTolerance)) {
+		} else if record.Written.After(by.Add(time.Second)) {
 			ahead[position.PartitionID] = record.Written.Sub(by)
 		}
 	}
 	return ahead
+}
+
+// producerAhead returns how far a partition's timestamps are ahead of the coordinator's clock, or 0 if
+// that was not measured.
+func (c *clocks) producerAhead(p rpc.PartitionID) time.Duration {
+	if ahead, isMeasured := c.producers[p]; isMeasured {
+		return ahead - c.coordinator
+	}
+	return 0
 }
 
 // compareWithLog measures the coordinator's clock by the commits that both polls and the log show.

@@ -30,6 +30,8 @@ const (
 type lagSample struct {
 	at      time.Time
 	offsets map[rpc.PartitionID]sampledOffsets
+	// unsubscribed has the log end offsets of the topics that the group no longer consumes.
+	unsubscribed map[rpc.PartitionID]int64
 	// outOfRange has the warnings about committed offsets outside the log.
 	outOfRange []Problem
 }
@@ -83,10 +85,15 @@ func (s *lagSamples) add(group *Group) {
 	if group.Lag == nil {
 		return
 	}
-	sample := lagSample{at: time.Now(), offsets: map[rpc.PartitionID]sampledOffsets{}, outOfRange: lagWarnings(group.Group, group.Lag)}
+	sample := lagSample{
+		at: time.Now(), outOfRange: lagWarnings(group.Group, group.Lag),
+		offsets: map[rpc.PartitionID]sampledOffsets{}, unsubscribed: map[rpc.PartitionID]int64{},
+	}
 	for _, row := range group.Lag.Partitions {
 		switch {
-		case row.End == nil, row.Unsubscribed:
+		case row.End == nil:
+		case row.Unsubscribed:
+			sample.unsubscribed[row.id()] = *row.End
 		case row.Committed != nil:
 			sample.offsets[row.id()] = sampledOffsets{committed: *row.Committed, end: *row.End, lag: row.Lag}
 		case row.Uncommitted:
@@ -94,6 +101,19 @@ func (s *lagSamples) add(group *Group) {
 		}
 	}
 	*s = append(*s, sample)
+}
+
+// ends returns a partition's log end offsets.
+func (s lagSamples) ends(p rpc.PartitionID) []explain.TimedOffset {
+	var ends []explain.TimedOffset
+	for _, sample := range s {
+		if o, ok := sample.offsets[p]; ok {
+			ends = append(ends, explain.TimedOffset{At: sample.at, Offset: o.end})
+		} else if end, ok := sample.unsubscribed[p]; ok {
+			ends = append(ends, explain.TimedOffset{At: sample.at, Offset: end})
+		}
+	}
+	return ends
 }
 
 // lastHas reports whether the last sample has a partition's offsets.

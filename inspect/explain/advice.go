@@ -80,6 +80,8 @@ var (
 
 	adviceCheckDeparture = "Otherwise, check the member's logs from just before it went away."
 
+	adviceFindChurn = "Find the process behind these members, and check its logs. Either it keeps crashing and returns under a new name, or it opens a consumer for each task and should keep one open instead. Every join and leave rebalances the group."
+
 	adviceNothingForJob = "Nothing, if this is a job, a console consumer or an autoscaled instance that runs only occasionally. Otherwise: "
 )
 
@@ -228,7 +230,11 @@ const (
 
 	adviceUseIdleMembers = "Adding members does not help while some own no partition. Check that they subscribe to the lagging topics, and use an assignor that balances across topics, such as cooperative-sticky, roundrobin or uniform (partition.assignment.strategy, group.remote.assignor, kgo.Balancers). The range assignor splits each topic separately, so small topics all go to the same members."
 
-	adviceConfirmGrowth = "Observe the group for longer (--for 1m): lag also grows between commits, in a burst and during a rebalance."
+	adviceRestoreSubscribers = "Restart the members that consumed the topic, or restore their subscription; they resume at the committed offsets. Keep these offsets unless the topic was dropped on purpose."
+
+	adviceCheckLastOffset = "Check whether the client commits a record's own offset instead of the next one, which leaves a harmless lag of 1. Otherwise check the owner's log (--events) for a failure on that record."
+
+	adviceCheckRewind = "If the rewind was not intended, look for an offset reset or a seek at that time."
 
 	adviceFixWarmUp = "Fix or stop that member, and pause the deployment. Its log (--events) shows why its open function fails or does not return. The current owners keep consuming in the meantime, but the partitions may move to that member when they stop."
 

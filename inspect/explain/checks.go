@@ -45,7 +45,7 @@ const (
 	// [Fine] verdict is at most [Likely].
 	CheckHistory CheckKind = "history"
 	// CheckProgress: the group keeps up. A failure is [Stalled]. The analysis also derives this
-	// check from [Backlog] and [LagSample] observations.
+	// check from [Backlog], [OffsetHistory] and [LagSample] observations.
 	CheckProgress CheckKind = "progress"
 )
 
@@ -126,9 +126,8 @@ func (h *history) isExplainedByCheck(backlog Observation) bool {
 	})
 }
 
-// withChecks puts broker faults first, in place of the findings that they explain. Other faults follow
-// those already found, and facts that may be harmless go last. Any of them replaces the verdict [Fine].
-func withChecks(h *history, ordinary *finding, all []*finding) []*finding {
+// withBrokerFaults adds the faults of brokers, in place of the findings that they explain.
+func withBrokerFaults(h *history, ordinary *finding, all []*finding) []*finding {
 	coordinator := failedChecks(h, CheckCoordinator)
 	if len(coordinator) > 0 {
 		switch coordinator[0].Sure {
@@ -139,21 +138,16 @@ func withChecks(h *history, ordinary *finding, all []*finding) []*finding {
 		}
 		all = replaceSymptoms(h, coordinator[0], ordinary, all)
 	}
-	before := slices.Concat(coordinator, failedChecks(h, CheckLeaders))
-	after := slices.Concat(failedChecks(h, CheckOwners), unquotedWarnings(h, all))
+	return slices.Concat(coordinator, failedChecks(h, CheckLeaders), all)
+}
+
+// failedGroupChecks returns the findings for the checks of the group itself that all does not cover.
+func failedGroupChecks(h *history, all []*finding) []*finding {
 	faults := failedChecks(h, CheckAssignment, CheckOffsets)
 	if !slices.ContainsFunc(all, func(f *finding) bool { return f.Cause == UnreadableMetadata }) {
 		faults = append(faults, failedChecks(h, CheckMetadata)...)
 	}
-	if len(before)+len(faults)+len(after) == 0 {
-		return all
-	}
-	all = slices.DeleteFunc(all, func(f *finding) bool { return f.Cause == Fine })
-	harmless := slices.IndexFunc(all, func(f *finding) bool { return !f.namesFault() && f.Cause != Empty })
-	if harmless < 0 {
-		harmless = len(all)
-	}
-	return slices.Concat(before, all[:harmless], faults, all[harmless:], after)
+	return faults
 }
 
 // replaceSymptoms removes the findings that a fault of the coordinator explains, and attributes their

@@ -46,17 +46,56 @@ func diagnose(h *history) (Diagnosis, []*finding) {
 	for _, f := range all {
 		d.Verdicts = append(d.Verdicts, f.Verdict)
 	}
-	d.Unknown = listUnknown(h)
+	d.Progress = groupFigures(h)
+	d.Unknown = append(listUnknown(h), unknownPace(h)...)
 	return d, all
 }
 
-// findings runs every detector. The most specific run first, because the first
-// finding to claim a rebalance keeps it. ordinary claims the routine rebalances.
+// findings runs every detector, and sorts the results.
 func findings(h *history, ordinary *finding) []*finding {
+	all, past := rebalanceFindings(h, ordinary)
+	ongoing := slices.Concat(failedChecks(h, CheckTopics), detectProgressFaults(h), detectStuckWarmUps(h))
+	hasProgressFault := len(ongoing) > 0
+	all = withBrokerFaults(h, ordinary, slices.Concat(all, ongoing))
+	failed := failedGroupChecks(h, all)
+	remarks := slices.Concat(failedChecks(h, CheckOwners), unquotedWarnings(h, all))
+	hasBrokerFault := slices.ContainsFunc(all, func(f *finding) bool { return f.Cause == BrokerFault })
+	if hasProgressFault || hasBrokerFault || len(failed) > 0 || len(remarks) > 0 {
+		all = slices.DeleteFunc(all, func(f *finding) bool { return f.Cause == Fine })
+	}
+	ongoing = append(ongoing, failed...)
+	if ordinary.Cause == Empty && !hasProgressFault && len(failed) > 0 {
+		ongoing = append(ongoing, ordinary) // the checks matter only once there are members
+	}
+	if past != nil {
+		remarks = append(remarks, past)
+	}
+	for _, f := range remarks {
+		f.isRemark = true
+	}
+	all = slices.Concat(all, failed, remarks)
+	if ordinary.Cause == Fine {
+		addPace(h, ordinary)
+	}
+	sortFindings(all, ongoing)
+	nameRewind(h, all[0])
+	for _, f := range all {
+		finish(f)
+		if f.Cause == Fine {
+			listChecks(h, f)
+		}
+	}
+	return all
+}
+
+// rebalanceFindings explains the rebalances. The most specific detectors run first, because the first
+// finding to claim a rebalance keeps it. ordinary claims the routine rebalances. past is about a member
+// that is gone, or nil.
+func rebalanceFindings(h *history, ordinary *finding) (all []*finding, past *finding) {
 	resetters := findResetters(h)
 	departures := slices.DeleteFunc(slices.Clone(h.allDepartures), func(d *departure) bool { return resetters[d.member.ID] })
 	loops := crashLoops(h, departures)
-	all := slices.Concat(
+	all = slices.Concat(
 		detectLiveResets(h, resetters),
 		detectUnreadable(h),
 		detectBetweenTypes(h, ordinary),
@@ -67,11 +106,12 @@ func findings(h *history, ordinary *finding) []*finding {
 		detectRollingRestarts(h, departures, loops),
 		detectExpiredSessions(h, departures),
 		detectCrashLoops(h, loops),
+		detectChurn(h, departures),
 		detectSubscriptionChanges(h),
 		detectPartitionChanges(h),
 		detectSlowAssignments(h),
 	)
-	past := detectUndecoded(h, false)
+	past = detectUndecoded(h, false)
 	if replaced := detectReplacements(h, departures); replaced != nil {
 		all = append(all, replaced)
 	}
@@ -80,7 +120,6 @@ func findings(h *history, ordinary *finding) []*finding {
 	if rest := detectUnexplained(h); rest != nil {
 		all = append(all, rest)
 	}
-	sortFindings(all)
 	switch {
 	case markIfEmptied(h, ordinary, departures):
 		all = slices.Insert(all, 0, ordinary)
@@ -88,18 +127,10 @@ func findings(h *history, ordinary *finding) []*finding {
 		describeHealthy(h, ordinary, routine, departures)
 		all = append(all, ordinary)
 	}
-	all = withProgress(h, ordinary, all)
-	all = withChecks(h, ordinary, all)
-	if past != nil {
-		all = append(all, past) // at most Possible, so it goes last
+	if ordinary.Cause == Empty {
+		describeEmpty(h, ordinary)
 	}
-	for _, f := range all {
-		finish(f)
-		if f.Cause == Fine {
-			listChecks(h, f)
-		}
-	}
-	return all
+	return all, past
 }
 
 func finish(verdict *finding) {

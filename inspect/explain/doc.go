@@ -30,10 +30,14 @@
 // [Unexplained]. The verdict is [Fine] if nothing happened, if members only joined, left or
 // restarted, or if member.Config.AutoBalance moved partitions.
 //
-// A group is never reported as [Fine] if one of its partitions is stalled, which means that records
-// are waiting but the committed offset does not advance. The verdict is then [Stalled],
-// [StuckRebalance] or [OpenTransaction]. These verdicts, [Overloaded], [FallingBehind] and
-// [StuckWarmUp] come before any that may describe normal operation, such as [RollingRestart].
+// # Progress
+//
+// Each partition with a [Backlog] gets one state from its [OffsetHistory]: current, catching up,
+// steadily delayed, behind, stalled, abandoned or unknown. Behind yields [FallingBehind], abandoned
+// yields [AbandonedTopic], and stalled yields [Stalled], [StuckRebalance] or [OpenTransaction]. These
+// verdicts, [Overloaded] and [StuckWarmUp] come before any that may describe normal operation, such as
+// [RollingRestart]. The other states are [Fine], but the group is said to keep up only if every
+// partition is current.
 //
 // The advice mentions skipping a record only if a member logged a failure on that single record, and
 // no other partition fails. The suggested command is always a dry run.

@@ -1,7 +1,6 @@
 package explain
 
 import (
-	"cmp"
 	"slices"
 	"time"
 )
@@ -10,9 +9,10 @@ import (
 // finding, so it is never counted twice.
 type finding struct {
 	Verdict
-	late    []delay // for the timeline
-	keepsUp bool    // for Fine: the lag was sampled, and raises no doubt
-	isLocal bool    // for Stalled: failing commits cannot explain it
+	late     []delay // for the timeline
+	keepsUp  bool    // for Fine: every partition was measured as current
+	isRemark bool    // it need not affect the group
+	isLocal  bool    // for Stalled: failing commits cannot explain it
 }
 
 func newFinding(cause Cause, confidence Sureness, remedy string) *finding {
@@ -41,13 +41,6 @@ func (f *finding) limitConfidence(highest Sureness) {
 
 func (v *Verdict) addEvidence(at time.Time, source Source, text string) {
 	v.Evidence = append(v.Evidence, Evidence{At: at.UTC(), Source: source, Text: text})
-}
-
-// sortFindings sorts by confidence, and then by the number of rebalances.
-func sortFindings(all []*finding) {
-	slices.SortStableFunc(all, func(a, b *finding) int {
-		return cmp.Or(cmp.Compare(a.Sure.rank(), b.Sure.rank()), cmp.Compare(max(b.Explains, b.Prolongs), max(a.Explains, a.Prolongs)))
-	})
 }
 
 // maxAccountTimes limits Account.At.

@@ -18,10 +18,13 @@ type observations struct {
 	waits    []wait
 	commits  map[topicpart.ID][]Observation
 	backlogs []Observation
-	lags     []Observation
-	loads    []Observation
-	events   []Observation            // about membership
-	eventsBy map[string][]Observation // events, by member ID
+	// unsubscribed holds the backlogs in topics without a subscriber, which backlogs omits.
+	unsubscribed []Observation
+	offsets      []Observation
+	lags         []Observation
+	loads        []Observation
+	events       []Observation            // about membership
+	eventsBy     map[string][]Observation // events, by member ID
 	// eventsByInstance holds events that static members logged before they had an
 	// ID.
 	eventsByInstance map[string][]Observation
@@ -33,6 +36,7 @@ type observations struct {
 	sizes            map[string][]Observation
 	timeouts         map[string]timeouts // by member
 	software         software
+	hasDefaultStall  bool // Limits.StallAfter was not set
 	isLogged         bool // __consumer_offsets has generations of the group
 	isRead           bool // __consumer_offsets has any record of the group
 }
@@ -42,7 +46,7 @@ type timeouts struct{ session, rebalance time.Duration }
 
 func newObservations(group string, all []Observation, limits Limits) *observations {
 	obs := &observations{
-		group: group, limits: limits.withDefaults(),
+		group: group, limits: limits.withDefaults(), hasDefaultStall: limits.StallAfter <= 0,
 		commits: map[topicpart.ID][]Observation{}, sizes: map[string][]Observation{}, timeouts: map[string]timeouts{},
 		eventsBy: map[string][]Observation{}, eventsByInstance: map[string][]Observation{}, assignorSwitches: map[string][]Observation{},
 		partitionEvents: map[topicpart.ID][]Observation{},
@@ -65,6 +69,10 @@ func newObservations(group string, all []Observation, limits Limits) *observatio
 		case o.Commit != nil && (o.Source == SourceLog || !logged):
 			key := topicpart.Of(o.Commit.Topic, o.Commit.Partition)
 			obs.commits[key] = append(obs.commits[key], o)
+		case o.Offsets != nil:
+			obs.offsets = append(obs.offsets, o)
+		case o.Backlog != nil && o.Backlog.Unsubscribed:
+			obs.unsubscribed = append(obs.unsubscribed, o)
 		case o.Backlog != nil:
 			obs.backlogs = append(obs.backlogs, o)
 		case o.Topic != nil:
@@ -124,6 +132,7 @@ type history struct {
 	restarts      []*rebalance // of static members, without a rebalance
 	changes       []*rebalance // rebalances and restarts, in time order
 	allDepartures []*departure
+	pace          groupPace
 	founders      map[identity][]time.Time // when each client was an initial member of a new or recreated group
 	isReported    bool                     // member logs have generations or epochs
 }
@@ -133,5 +142,6 @@ func newHistory(group string, all []Observation, limits Limits) *history {
 	rebalanceBuilder{h}.build()
 	h.allDepartures = departureClassifier{h}.departures()
 	h.excuseWithheld()
+	h.pace = measureGroup(h)
 	return h
 }

@@ -40,6 +40,8 @@ type Observation struct {
 	Said *MemberEvent
 	// Backlog describes the records that a poll found waiting in a partition ([SourcePoll]).
 	Backlog *Backlog
+	// Offsets has a partition's offsets up to the end of the polling ([SourcePoll]).
+	Offsets *OffsetHistory
 	// Lag is a sample of the group's total lag ([SourcePoll]).
 	Lag *LagSample
 	// Load is a member's measured load ([SourcePoll]).
@@ -72,7 +74,9 @@ type Limits struct {
 	// as slow. 0 means 3 seconds.
 	SlowPlan time.Duration
 	// StallAfter is how long a partition may have waiting records but no new commit before it
-	// counts as stalled. 0 means one minute.
+	// counts as stalled. 0 means one minute, or twice the usual gap between the commits in the
+	// partition's [OffsetHistory] if that is longer. If neither __consumer_offsets nor polls show
+	// when the group commits, 0 allows six minutes for a wait that only timestamps suggest.
 	StallAfter time.Duration
 }
 

@@ -3,6 +3,8 @@ package explain
 import (
 	"fmt"
 	"math"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/groupkit/groupkit/inspect/watch"
@@ -71,4 +73,24 @@ func detectRewinds(h *history) []*finding {
 	verdict.Members = sortedRefs(owners)
 	verdict.Says = fmt.Sprintf("The group keeps processing the same records in %s: its committed offset repeatedly moves back.", countNoun(len(verdict.Evidence), "partition"))
 	return []*finding{verdict}
+}
+
+// rewound returns the partitions whose backlog follows a rewind.
+func (g groupPace) rewound() []*partitionState {
+	return slices.DeleteFunc(slices.Clone(g.partitions), func(s *partitionState) bool {
+		return s.Rewind == nil || s.seen.Backlog == nil
+	})
+}
+
+// nameRewind adds a rewind to a verdict, as long as it accounts for a backlog.
+func nameRewind(h *history, verdict *finding) {
+	rewound := h.pace.rewound()
+	hasOwnAdvice := verdict.Cause == BrokerFault || verdict.Cause == Stalled || verdict.Cause == InvalidAssignment
+	if len(rewound) == 0 || hasOwnAdvice {
+		return
+	}
+	first := rewound[0]
+	verdict.Says += fmt.Sprintf(" The backlog follows a rewind in %s.", partitionNames(rewound))
+	verdict.Do = strings.TrimPrefix(verdict.Do+" "+adviceCheckRewind, doNothing+" ")
+	verdict.addEvidence(first.Rewind.At, h.commitSource(), fmt.Sprintf("%s moved back from offset %d to %d", first.seen.Backlog.name(), first.Rewind.From, first.Rewind.To))
 }

@@ -93,7 +93,7 @@ func situations() []progressCase {
 		{"a member commits rarely", slices.Concat(stable(waiting(func(b *Backlog) { b.Waited = 70 * time.Second })), commits(170, 530, 90, 0)), stalled, Possible, "usually commits there only every 1m30s"},
 		{"the clocks disagree", stable(waiting(func(b *Backlog) { b.Waited, b.Stalled, b.Undated = 0, false, true })), stalled, Possible, "an unknown time"},
 
-		{"a rebalance is stuck", []Observation{logged(0, 1, a, b), polled(593, "PreparingRebalance", a, b), polled(600, "PreparingRebalance", a, b), unowned}, []Cause{SlowToRejoin, StuckRebalance}, Possible, "waited up to 7s for a member to rejoin"},
+		{"a rebalance is stuck", []Observation{logged(0, 1, a, b), polled(593, "PreparingRebalance", a, b), polled(600, "PreparingRebalance", a, b), unowned}, []Cause{StuckRebalance, SlowToRejoin}, Likely, "A rebalance is in progress"},
 		{"one poll finds a rebalance", []Observation{logged(0, 1, a, b), polled(600, "PreparingRebalance", a, b), unowned}, []Cause{StuckRebalance}, Possible, "A rebalance is in progress"},
 		{"a rebalance follows a stall", stable(polled(601, "PreparingRebalance", a, b), unowned), stalled, Likely, "Check the owner's log"},
 

@@ -32,7 +32,7 @@ func allCases() [][]Observation {
 	for _, c := range epochCases() {
 		all = append(all, slices.Concat(c.seen...))
 	}
-	for _, c := range slices.Concat(progressCases(), checkCases(), staticCases(), lagSpreadCases(), incidentCases()) {
+	for _, c := range slices.Concat(progressCases(), checkCases(), staticCases(), lagSpreadCases(), incidentCases(), stateCases(), churnCases()) {
 		all = append(all, c.seen)
 	}
 	for _, c := range loadCases() {

@@ -11,7 +11,8 @@ type Cause string
 
 const (
 	// LeavesRepeatedly: a client leaves the group and comes back at least three times. The restart of
-	// a static member counts, even without a rebalance.
+	// a static member counts, even without a rebalance. So does a continuing series of short-lived
+	// members with different names.
 	LeavesRepeatedly Cause = "leaves-repeatedly"
 	// SlowToRejoin: the group waits a long time for members to rejoin.
 	SlowToRejoin Cause = "slow-to-rejoin"
@@ -50,8 +51,11 @@ const (
 	// Overloaded: a member or one partition receives more work than it can handle, as measured by
 	// member.Config.AutoBalance.
 	Overloaded Cause = "overloaded"
-	// FallingBehind: the group commits, but its lag grew throughout the observation.
+	// FallingBehind: the group commits, but the lag that its commits leave in a partition grows.
 	FallingBehind Cause = "falling-behind"
+	// AbandonedTopic: records still arrive in a topic that the group recently consumed, but none of its
+	// remaining members subscribes to it. It is never [Certain].
+	AbandonedTopic Cause = "abandoned-topic"
 	// StuckWarmUp: a member fails to prepare partitions, or has exceeded its member.Config.WarmUp.
 	StuckWarmUp Cause = "stuck-warm-up"
 	// BrokerFault: the group's coordinator or a partition leader is missing, does not respond, or
@@ -121,6 +125,8 @@ type Diagnosis struct {
 	// State is empty and Members is nil.
 	State   string `json:"state"`
 	Members *int   `json:"members"`
+	// Progress has the group's rates, lag and age. It is nil if no lag was read.
+	Progress *Progress `json:"progress,omitempty"`
 	// Verdicts are sorted, the most likely first. There is at least one.
 	Verdicts []Verdict `json:"verdicts"`
 	// Unknown has one message for each kind of information that the diagnosis lacked, with advice

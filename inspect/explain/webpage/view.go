@@ -51,6 +51,9 @@ func newView(c Content) view {
 		state += ", " + counted(*c.Members, "member")
 	}
 	v.Summary = append(v.Summary, sentence(visible(state)), counted(c.Rebalances, "rebalance"))
+	if c.Progress != nil {
+		v.Summary = append(v.Summary, c.Progress.String())
+	}
 	from, to := c.From, c.To
 	if c.Timeline != nil {
 		from, to = c.Timeline.From, c.Timeline.To

@@ -27,6 +27,9 @@ func diagnosisText(t *output.Table, d explain.Diagnosis) {
 	}
 	lasted := strings.Replace(d.To.Sub(d.From).Round(time.Second).String(), "m0s", "m", 1)
 	t.Line("", fmt.Sprintf("%s: %s%s; %s seen in %s", output.Name(d.Group), output.Printable(state), members, output.Count(d.Rebalances, "rebalance"), lasted))
+	if d.Progress != nil {
+		t.Paragraph("", "", d.Progress.String())
+	}
 	accounts(t, d)
 	for i, v := range d.Verdicts {
 		t.Gap()

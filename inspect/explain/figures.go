@@ -1,0 +1,102 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/groupkit/groupkit/inspect/explain/internal/about"
+	"github.com/groupkit/groupkit/inspect/explain/internal/pace"
+	"github.com/groupkit/groupkit/inspect/watch"
+)
+
+// Progress has a group's figures. They cover the partitions that it consumes or has abandoned, except
+// those that a failed [Check] accounts for.
+type Progress struct {
+	// Arriving and Handled are the offsets that were recently written and committed, per second. Each
+	// is nil unless it was measured in all partitions.
+	Arriving *float64 `json:"arrivingPerSecond"`
+	Handled  *float64 `json:"handledPerSecond"`
+	// Lag is the total lag in offsets of the partitions in which records wait.
+	Lag int64 `json:"lag"`
+	// Age is the age of the oldest waiting record, 0 if there is none, or nil if it is unknown.
+	Age *watch.Millis `json:"ageMs"`
+}
+
+// String formats the figures, such as "arriving 200/s, handled 98/s, lag 22000, age 1m50s".
+func (p Progress) String() string {
+	age := "unknown"
+	if p.Age != nil {
+		age = about.Duration(p.Age.Duration())
+	}
+	return fmt.Sprintf("arriving %s, handled %s, lag %d, age %s", describeRate(p.Arriving), describeRate(p.Handled), p.Lag, age)
+}
+
+func describeRate(perSecond *float64) string {
+	switch {
+	case perSecond == nil:
+		return "unknown"
+	case *perSecond >= 10:
+		return fmt.Sprintf("%.0f/s", *perSecond)
+	}
+	return fmt.Sprintf("%.2g/s", *perSecond)
+}
+
+// groupFigures returns nil if the lag was not sampled.
+func groupFigures(h *history) *Progress {
+	switch {
+	case h.pace.isSampled:
+		return new(figuresOf(h.pace.partitions...))
+	case len(h.lags) > 0:
+		return &Progress{Arriving: h.pace.total.Arriving, Handled: h.pace.total.Handled, Lag: h.lags[len(h.lags)-1].Lag.Lag}
+	}
+	return nil
+}
+
+func figuresOf(partitions ...*partitionState) Progress {
+	sum := Progress{Arriving: new(0.0), Handled: new(0.0), Age: new(watch.Millis)}
+	for _, s := range partitions {
+		handled := s.Handled
+		if handled == nil && s.State == pace.Current {
+			handled = s.Arriving
+		}
+		sum.Arriving = addRates(sum.Arriving, s.Arriving)
+		sum.Handled = addRates(sum.Handled, handled)
+		b := s.seen.Backlog
+		if b == nil {
+			continue
+		}
+		sum.Lag += b.Lag
+		if b.Age == nil {
+			sum.Age = nil
+		} else if sum.Age != nil {
+			*sum.Age = max(*sum.Age, watch.Millis(*b.Age))
+		}
+	}
+	return sum
+}
+
+func addRates(a, b *float64) *float64 {
+	if a == nil || b == nil {
+		return nil
+	}
+	return new(*a + *b)
+}
+
+// quoteStates adds the figures of the partitions with the most lag to a verdict's evidence.
+func quoteStates(verdict *finding, partitions []*partitionState) {
+	byLag := slices.SortedStableFunc(slices.Values(partitions), func(a, b *partitionState) int {
+		return cmp.Compare(b.seen.Backlog.Lag, a.seen.Backlog.Lag)
+	})
+	for _, s := range byLag[:min(len(byLag), maxEvidence/2)] {
+		verdict.addEvidence(s.seen.At, s.seen.Source, fmt.Sprintf("%s is %s: %s", s.seen.Backlog.name(), s.State, figuresOf(s)))
+	}
+}
+
+func partitionNames(partitions []*partitionState) string {
+	var names []string
+	for _, s := range partitions {
+		names = append(names, s.seen.Backlog.name())
+	}
+	return abbreviateList(names, ", ")
+}

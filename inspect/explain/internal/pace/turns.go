@@ -1,0 +1,129 @@
+package pace
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// MeasureTogether is [Measure] for the backlogs of one member. The Java client and librdkafka work
+// through all fetched records of one partition before the next, so a partition may pause for minutes
+// while its owner progresses. Such a partition is behind or catching up if the sum is, but a
+// pause beyond the stall limit is at best unknown.
+func MeasureTogether(backlogs []Partition) []Result {
+	results := make([]Result, len(backlogs))
+	for i, p := range backlogs {
+		results[i] = Measure(p)
+	}
+	isAdvancing := slices.ContainsFunc(results, func(r Result) bool { return r.State != Stalled })
+	if !isAdvancing || waitAlike(backlogs) || !slices.ContainsFunc(backlogs, Partition.takesTurns) {
+		return results
+	}
+	sum := sumOf(backlogs)
+	total := Measure(sum)
+	if total.Handled == nil { // the member itself is late
+		return results
+	}
+	advances, _ := sum.Commits.advances()
+	recent := sum.trendOf(advances).recent()
+	for i, p := range backlogs {
+		r := &results[i]
+		if len(recent) > 0 { // rates add up only over the same period
+			r.Handled = new(perSecond(p.committedAt(recent.last().at)-p.committedAt(recent[0].at), recent.span()))
+		}
+		switch {
+		case !p.takesTurns():
+		case total.State == Behind:
+			r.State, r.Growth = Behind, total.Growth
+		case r.State == Stalled:
+			r.State = Unknown
+		case total.State == CatchingUp:
+			r.State = CatchingUp
+		}
+	}
+	return results
+}
+
+// waitAlike reports whether partitions advanced at about the same time, so that none is left out.
+func waitAlike(partitions []Partition) bool {
+	byWait := func(a, b Partition) int { return cmp.Compare(a.Waited, b.Waited) }
+	return slices.MaxFunc(partitions, byWait).Waited-slices.MinFunc(partitions, byWait).Waited < Standing
+}
+
+// takesTurns reports whether a partition repeats records after a rewind, or has recently skipped
+// commits for a time that is comparable to its current wait.
+func (p Partition) takesTurns() bool {
+	const slowdown = 6 // how many times longer than an earlier pause the next may be
+	advances, rewind := p.Commits.advances()
+	if rewind != nil && p.Committed < rewind.From {
+		return true
+	}
+	shortest := p.Gap
+	var longest time.Duration
+	for i := len(advances) - 1; i > 0 && i >= len(advances)-2*recentGaps; i-- {
+		since, _ := p.waitingSince(advances[i-1])
+		longest = max(longest, advances[i].At.Sub(since))
+		shortest = min(shortest, advances[i].At.Sub(advances[i-1].At))
+	}
+	return longest >= max(Standing, shortest*3/2, p.Waited/slowdown)
+}
+
+// committedAt returns the committed offset at a time, or -1 before the first known commit.
+func (p Partition) committedAt(at time.Time) int64 {
+	later, _ := p.Commits.search(at.Add(time.Nanosecond))
+	if later == 0 {
+		return -1
+	}
+	return p.Commits[later-1].Offset
+}
+
+// sumOf combines the latest commits of partitions. The sum waits only while all of them do.
+func sumOf(partitions []Partition) Partition {
+	sum := Partition{Waited: partitions[0].Waited}
+	var times []time.Time
+	for _, p := range partitions {
+		sum.Committed += p.Committed
+		sum.Gap = max(sum.Gap, p.Gap)
+		sum.Waited = min(sum.Waited, p.Waited)
+		sum.StallAfter = max(sum.StallAfter, p.StallAfter)
+		for _, c := range p.Commits {
+			times = append(times, c.At)
+		}
+	}
+	slices.SortFunc(times, time.Time.Compare)
+	times = latestSpaced(times)
+	for _, at := range times {
+		if total, isKnown := sumAt(partitions, at); isKnown {
+			sum.Commits = append(sum.Commits, Point{at, total.committed})
+			sum.EarlierEnds = append(sum.EarlierEnds, Point{at, total.end})
+		}
+	}
+	return sum
+}
+
+func sumAt(partitions []Partition, at time.Time) (total position, isKnown bool) {
+	for _, p := range partitions {
+		committed := p.committedAt(at)
+		end, hasEnd := p.allEnds().interpolate(at)
+		if committed < 0 || !hasEnd {
+			return position{}, false
+		}
+		total.committed += committed
+		total.end += end
+	}
+	return total, true
+}
+
+// latestSpaced returns the last of some sorted times, omitting those in quick succession.
+func latestSpaced(times []time.Time) []time.Time {
+	var kept []time.Time
+	for _, at := range slices.Backward(times) {
+		if len(kept) == 0 || kept[0].Sub(at) >= commitJitter {
+			kept = slices.Insert(kept, 0, at)
+		}
+		if len(kept) == 2*recentGaps {
+			break
+		}
+	}
+	return kept
+}

@@ -1,0 +1,138 @@
+package explain
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/groupkit/groupkit/inspect/explain/internal/about"
+	"github.com/groupkit/groupkit/inspect/explain/internal/pace"
+)
+
+// overallState returns the least reassuring state of a group without a fault of progress, and the
+// partitions that are in it.
+func (g groupPace) overallState() (pace.State, []*partitionState) {
+	if !g.isSampled {
+		return g.total.State, nil
+	}
+	// A stall gets no verdict if the group has no members.
+	if unclear := slices.Concat(g.in(pace.Unknown), g.in(pace.Stalled)); len(unclear) > 0 {
+		return pace.Unknown, unclear
+	}
+	for _, state := range []pace.State{pace.Delayed, pace.CatchingUp} {
+		if partitions := g.in(state); len(partitions) > 0 {
+			return state, partitions
+		}
+	}
+	return pace.Current, g.in(pace.Current)
+}
+
+// addPace completes a [Fine] verdict. The group keeps up only if all its partitions are current.
+func addPace(h *history, verdict *finding) {
+	figures := groupFigures(h)
+	if figures == nil {
+		return
+	}
+	verdict.addEvidence(h.endTime(), SourcePoll, fmt.Sprintf("its lag is %d", figures.Lag))
+	state, partitions := h.pace.overallState()
+	if slices.ContainsFunc(partitions, (*partitionState).hasOldRecords) {
+		verdict.limitConfidence(Likely)
+	}
+	switch {
+	case state == pace.Unknown:
+		addDoubt(h, verdict, describeUnknownPace(h, partitions, figures.Lag), adviseObserving(h, partitions))
+	case state == pace.Delayed:
+		quoteStates(verdict, partitions)
+		doubt := fmt.Sprintf("But it is steadily delayed, perhaps on purpose: it has a backlog of %d offsets that was not seen to shrink.", figures.Lag)
+		addDoubt(h, verdict, doubt, adviseOnDelay(h))
+	case slices.ContainsFunc(h.loads, isOverloaded): // other members may account for the shrinking
+		addDoubt(h, verdict, "Its lag is shrinking, but a member was recently overloaded.", adviseObserving(h, partitions))
+	case state == pace.CatchingUp:
+		quoteStates(verdict, partitions)
+		verdict.Says += fmt.Sprintf(" It is catching up on a backlog of %d offsets.", figures.Lag)
+	default:
+		verdict.keepsUp = len(h.pace.rewound()) == 0
+		if gap := longestGap(partitions); gap > pace.Standing {
+			verdict.Says += fmt.Sprintf(" It commits about every %s, and had caught up at its last commit.", about.Duration(gap))
+		}
+	}
+}
+
+// hasOldRecords reports whether records wait for so long that a new fault could go unnoticed.
+func (s *partitionState) hasOldRecords() bool {
+	b := s.seen.Backlog
+	return s.State != pace.Current || b.Age == nil || max(*b.Age, b.Waited) > pace.Standing
+}
+
+func addDoubt(h *history, verdict *finding, doubt, remedy string) {
+	verdict.Sure = Possible
+	verdict.Says += " " + doubt
+	verdict.Do = strings.TrimPrefix(verdict.Do+" "+remedy, doNothing+" ")
+	lagSpreadOf(h).addEvidence(verdict, h.endTime())
+}
+
+func describeUnknownPace(h *history, partitions []*partitionState, lag int64) string {
+	for _, s := range partitions {
+		if b := s.seen.Backlog; b.Waited >= h.limits.StallAfter {
+			return fmt.Sprintf("But records have waited for %s: either that is a stall, or the owner commits rarely or is busy with other partitions.", waitedIn(b, 1))
+		}
+	}
+	if lagGrowth(h) >= pace.MinGrowth {
+		return fmt.Sprintf("But %s, and its commits do not show yet whether that lasts.", describeLagGrowth(h))
+	}
+	return fmt.Sprintf("But it has a backlog of %s that was not seen to shrink.", countNoun(int(lag), "offset"))
+}
+
+func adviseOnDelay(h *history) string {
+	hasHistory := h.pace.isSampled && h.commitSource() == SourceLog
+	if hasHistory || sampledFor(h) >= 2*pace.LastingGrowth {
+		return lagSpreadOf(h).adviseOr(adviceCatchUp)
+	}
+	return adviseObserving(h, nil)
+}
+
+func adviseObserving(h *history, partitions []*partitionState) string {
+	return fmt.Sprintf("Observe the group for longer (--for %s): lag also grows between commits, in a burst and during a rebalance.", pollingNeeded(h, partitions))
+}
+
+// pollingNeeded returns a duration in whole minutes that includes three commits in the partitions.
+func pollingNeeded(h *history, partitions []*partitionState) string {
+	needed := max(time.Minute, 2*sampledFor(h), minRepeats*longestGap(partitions))
+	for _, s := range partitions {
+		if s.input.Gap == 0 { // the wait is a lower bound
+			needed = max(needed, minRepeats*s.input.Waited)
+		}
+	}
+	roundedUp := (needed + time.Minute - time.Second).Truncate(time.Minute)
+	return about.Duration(roundedUp)
+}
+
+func longestGap(partitions []*partitionState) (gap time.Duration) {
+	for _, s := range partitions {
+		gap = max(gap, s.input.Gap)
+	}
+	return gap
+}
+
+// unknownPace returns the entries of [Diagnosis.Unknown] about partitions without a state.
+func unknownPace(h *history) []string {
+	if !h.pace.isSampled || h.isEmpty() {
+		return nil
+	}
+	byReason := map[string][]*partitionState{}
+	for _, s := range h.pace.in(pace.Unknown) {
+		reason := "its commits there show no trend yet"
+		if len(s.input.Commits) == 0 || s.input.Waited > max(s.input.Gap, pace.Standing) {
+			reason = "records wait, and no recent commit was seen"
+		}
+		byReason[reason] = append(byReason[reason], s)
+	}
+	var entries []string
+	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
+		partitions := byReason[reason]
+		entries = append(entries, fmt.Sprintf("the group's progress in %s: %s (--for %s)", partitionNames(partitions), reason, pollingNeeded(h, partitions)))
+	}
+	return entries
+}

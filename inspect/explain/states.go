@@ -1,0 +1,210 @@
+package explain
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/groupkit/groupkit/inspect/explain/internal/pace"
+	"github.com/groupkit/groupkit/internal/median"
+	"github.com/groupkit/groupkit/internal/topicpart"
+)
+
+// OffsetHistory has the offsets of one partition over time. Each list is in time order. Together with
+// the partition's [Backlog], it shows whether the group keeps up there.
+type OffsetHistory struct {
+	Topic     string
+	Partition int32
+	// Committed is the current committed offset.
+	Committed int64
+	// Commits are the commits that took effect. They may repeat an offset.
+	Commits []TimedOffset
+	// Ends are the log end offsets that polls found.
+	Ends []TimedOffset
+	// EarlierEnds are log end offsets before the first poll, at the times of some of the commits.
+	// They come from the records' timestamps, so omit them if offsets contradict those.
+	EarlierEnds []TimedOffset
+}
+
+// TimedOffset is an offset at one time.
+type TimedOffset struct {
+	At     time.Time
+	Offset int64
+}
+
+// LagSample is a group's position at one time. All samples must cover the same partitions, and should
+// omit those in [Check.Partitions]. Without any [OffsetHistory], the group is judged by these totals.
+type LagSample struct {
+	// Committed is the sum of the committed offsets, and Lag is the total lag in offsets.
+	Committed, Lag int64
+}
+
+// partitionState is the measured state of one partition.
+type partitionState struct {
+	pace.Result
+	input pace.Partition
+	// seen has the partition's Backlog, which is nil if no record waits.
+	seen Observation
+}
+
+func (s *partitionState) isSampled() bool { return len(s.input.Ends) > 0 }
+
+// groupPace is the input of all verdicts on progress.
+type groupPace struct {
+	partitions []*partitionState
+	// total is the state of the sum of all partitions. It decides only if none of them is sampled.
+	total     pace.Result
+	isSampled bool
+}
+
+// in returns the partitions that are in a state and have waiting records.
+func (g groupPace) in(state pace.State) []*partitionState {
+	return slices.DeleteFunc(slices.Clone(g.partitions), func(s *partitionState) bool {
+		return s.State != state || s.seen.Backlog == nil
+	})
+}
+
+// measureGroup gives a state to each partition that the group consumes, or has abandoned.
+func measureGroup(h *history) groupPace {
+	g := groupPace{partitions: partitionsOf(h), total: pace.Measure(totalOf(h.lags))}
+	setGaps(g.partitions)
+	for _, s := range g.partitions {
+		s.input.StallAfter = stallLimit(h, s)
+		s.Result = pace.Measure(s.input)
+		if s.seen.Backlog == nil {
+			s.State = pace.Current
+		}
+	}
+	g.partitions = slices.DeleteFunc(g.partitions, func(s *partitionState) bool {
+		return s.input.Unsubscribed && s.State != pace.Abandoned
+	})
+	g.isSampled = slices.ContainsFunc(g.partitions, (*partitionState).isSampled)
+	measureTurns(h, g.partitions)
+	return g
+}
+
+// partitionsOf joins backlogs and offset histories. It omits backlogs that a failed check explains.
+func partitionsOf(h *history) []*partitionState {
+	byID := map[topicpart.ID]*partitionState{}
+	for _, o := range h.offsets {
+		offsets := o.Offsets
+		byID[topicpart.Of(offsets.Topic, offsets.Partition)] = &partitionState{input: pace.Partition{
+			Committed: offsets.Committed, Commits: seriesOf(offsets.Commits),
+			Ends: seriesOf(offsets.Ends), EarlierEnds: seriesOf(offsets.EarlierEnds),
+		}}
+	}
+	for _, o := range slices.Concat(h.backlogs, h.unsubscribed) {
+		id := topicpart.Of(o.Backlog.Topic, o.Backlog.Partition)
+		if h.isExplainedByCheck(o) {
+			delete(byID, id)
+			continue
+		}
+		s := cmp.Or(byID[id], &partitionState{})
+		s.seen = o
+		s.input.Waited, s.input.Unsubscribed = o.Backlog.Waited, o.Backlog.Unsubscribed
+		byID[id] = s
+	}
+	var all []*partitionState
+	for _, id := range slices.SortedFunc(maps.Keys(byID), topicpart.ID.Compare) {
+		all = append(all, byID[id])
+	}
+	return all
+}
+
+func seriesOf(offsets []TimedOffset) pace.Series {
+	series := make(pace.Series, len(offsets))
+	for i, o := range offsets {
+		series[i] = pace.Point(o)
+	}
+	slices.SortStableFunc(series, func(a, b pace.Point) int { return a.At.Compare(b.At) })
+	return series
+}
+
+// totalOf treats the samples of the total lag as one partition, which never stalls.
+func totalOf(lags []Observation) pace.Partition {
+	total := pace.Partition{StallAfter: math.MaxInt64}
+	for i, o := range lags {
+		if i > 0 && o.Lag.Committed != total.Committed {
+			total.Commits = append(total.Commits, pace.Point{At: o.At, Offset: o.Lag.Committed})
+		}
+		total.Committed = o.Lag.Committed
+		total.Ends = append(total.Ends, pace.Point{At: o.At, Offset: o.Lag.Committed + o.Lag.Lag})
+	}
+	return total
+}
+
+// setGaps sets the usual gap between commits. A partition with few commits gets at least the group's.
+func setGaps(partitions []*partitionState) {
+	const enoughGaps = 5
+	var known []time.Duration
+	var sparse []*partitionState
+	for _, s := range partitions {
+		gap, count := s.input.UsualGap()
+		s.input.Gap = gap
+		if count > 0 && s.seen.Backlog != nil { // elsewhere, the gaps may be the producer's
+			known = append(known, gap)
+		}
+		if count < enoughGaps {
+			sparse = append(sparse, s)
+		}
+	}
+	groupGap := median.Upper(known, 0)
+	for _, s := range sparse {
+		s.input.Gap = max(s.input.Gap, groupGap)
+	}
+}
+
+// rarestCommits exceeds the commit interval of nearly all consumers.
+const rarestCommits = 6 * time.Minute
+
+// stallLimit returns how long a partition's records may wait.
+func stallLimit(h *history, s *partitionState) time.Duration {
+	b := s.seen.Backlog
+	if b == nil || b.Unsubscribed {
+		return h.limits.StallAfter
+	}
+	adapts := mayAwaitCommit(h, s)
+	seesNoCommits := !h.isRead && len(h.commits) == 0
+	switch {
+	case adapts && s.input.Gap > 0:
+		return max(h.limits.StallAfter, 2*s.input.Gap)
+	case adapts && seesNoCommits && (b.Unconfirmed || b.Undated):
+		return rarestCommits // a stall looks like a commit that is not due yet
+	case b.Undated && !h.isEmpty():
+		return 0 // the wait may have any length
+	}
+	return h.limits.StallAfter
+}
+
+// mayAwaitCommit reports whether the group's way of committing may excuse a backlog's wait: the user
+// has set no limit, and nothing else points to a fault.
+func mayAwaitCommit(h *history, s *partitionState) bool {
+	b := s.seen.Backlog
+	isBlocked := b.Transaction != nil || reportOn(h, b) != nil
+	return h.hasDefaultStall && s.isSampled() && !isBlocked
+}
+
+// measureTurns measures each member's backlogs together, except for stalls that nothing may excuse.
+func measureTurns(h *history, partitions []*partitionState) {
+	byOwner := map[string][]*partitionState{}
+	for _, s := range partitions {
+		b := s.seen.Backlog
+		if b == nil || b.Owner == nil || s.State == pace.Current {
+			continue
+		}
+		if s.State != pace.Stalled || mayAwaitCommit(h, s) {
+			byOwner[b.Owner.ID] = append(byOwner[b.Owner.ID], s)
+		}
+	}
+	for _, owned := range byOwner {
+		var inputs []pace.Partition
+		for _, s := range owned {
+			inputs = append(inputs, s.input)
+		}
+		for i, result := range pace.MeasureTogether(inputs) {
+			owned[i].Result = result
+		}
+	}
+}

@@ -1,0 +1,97 @@
+package explain
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// consumption returns the offsets of orders-0, which receives 10 records per second until 600s. The
+// group commits position(second) at the given interval, up to the second until.
+func consumption(every, until int64, position func(second int64) int64) (*OffsetHistory, *Backlog) {
+	history := &OffsetHistory{Topic: "orders", Ends: []TimedOffset{{at(595), 5950}, {at(600), 6000}}}
+	backlog := &Backlog{Topic: "orders", Owner: new(member("a-1").MemberRef), Committed: &history.Committed}
+	for s := int64(0); s <= until; s += every {
+		history.Committed = position(s)
+		history.Commits = append(history.Commits, TimedOffset{at(float64(s)), position(s)})
+		if s < 595 {
+			history.EarlierEnds = append(history.EarlierEnds, TimedOffset{at(float64(s)), 10 * s})
+		}
+		backlog.Waited = time.Duration(600-s) * time.Second
+	}
+	backlog.Lag = 6000 - history.Committed
+	backlog.Age = new(time.Duration(backlog.Lag) * time.Second / 10)
+	backlog.Stalled = backlog.Waited >= time.Minute
+	return history, backlog
+}
+
+func groupWith(history *OffsetHistory, backlog *Backlog) []Observation {
+	a := member("a-1", 0)
+	return []Observation{
+		polled(595, "Stable", a), polled(600, "Stable", a),
+		{At: at(600), Source: SourcePoll, Offsets: history}, {At: at(600), Source: SourcePoll, Backlog: backlog},
+	}
+}
+
+func fullSpeed(second int64) int64 { return 10 * second }
+
+func stateCases() []progressCase {
+	half := groupWith(consumption(5, 599, func(s int64) int64 { return 5 * s }))
+	rewound := func(s int64) int64 {
+		if s < 500 {
+			return 10 * s
+		}
+		return 20 * (s - 500)
+	}
+	history, backlog := consumption(5, 400, fullSpeed)
+	backlog.Unsubscribed, backlog.Owner = true, nil
+	abandoned := groupWith(history, backlog)
+
+	history, backlog = consumption(5, 480, fullSpeed)
+	history.Commits, history.EarlierEnds = nil, nil
+	backlog.Unconfirmed = true
+	hidden := groupWith(history, backlog)
+	otherCommit := Observation{At: at(598), Source: SourcePoll, Commit: &Commit{"orders", 1, 7}}
+
+	lastRecords := append(commits(0, 60, 5, 0, 1), waiting(func(b *Backlog) { b.Lag = 1 }), waiting(func(b *Backlog) { b.Partition, b.Lag = 1, 1 }))
+	healthy, stalled := []Cause{Fine}, []Cause{Stalled}
+	return []progressCase{
+		{"current", groupWith(consumption(5, 599, fullSpeed)), healthy, Certain, "keeps up"},
+		{"rare commits", groupWith(consumption(160, 599, fullSpeed)), healthy, Likely, "keeps up"},
+		{"a commit is late", groupWith(consumption(5, 560, fullSpeed)), healthy, Possible, "no recent commit was seen (--for 1m)"},
+		{"half speed", half, []Cause{FallingBehind}, Likely, "arriving 10/s, handled 5/s, lag 3025, age 5m3s"},
+		{"a steady delay", groupWith(consumption(5, 599, func(s int64) int64 { return 10 * max(s-90, 0) })), healthy, Possible, "steadily delayed"},
+		{"a rewind", groupWith(consumption(5, 599, rewound)), healthy, Likely, "moved back from offset 4950 to 0"},
+		{"stopped", groupWith(consumption(5, 500, fullSpeed)), stalled, Likely, "waited for 1m40s"},
+		{"abandoned", abandoned, []Cause{AbandonedTopic}, Likely, `No member subscribes to "orders"`},
+		{"no commit is visible", hidden, healthy, Possible, "--for 6m"},
+		{"only other commits are visible", append(slices.Clone(hidden), otherCommit), stalled, Possible, "up to 2m"},
+		{"a lag of 1", lastRecords, stalled, Possible, adviceCheckLastOffset},
+	}
+}
+
+func TestStatesDecideTheVerdicts(t *testing.T) {
+	for _, test := range stateCases() {
+		d := Diagnose("g", test.seen, Limits{})
+		text := fmt.Sprint(d.Verdicts[0], d.Unknown)
+		if !slices.Equal(causesOf(d), test.causes) || d.Verdicts[0].Sure != test.confidence || !strings.Contains(text, test.text) {
+			t.Errorf("%s: got %v and %s, want %v, the first %s and with %q", test.name, causesOf(d), text, test.causes, test.confidence, test.text)
+		}
+		if strings.Contains(text, "keeps up") && test.text != "keeps up" {
+			t.Errorf("%s: got %s, want no claim that the group keeps up", test.name, text)
+		}
+	}
+}
+
+func TestStatesKeepAnExplicitStallLimit(t *testing.T) {
+	rare := groupWith(consumption(160, 599, fullSpeed))
+	if got := Diagnose("g", rare, Limits{StallAfter: time.Minute}).Verdicts[0]; got.Cause != Stalled {
+		t.Errorf("after 2m with a limit of 1m: got %+v, want %s", got, Stalled)
+	}
+	stopped := groupWith(consumption(5, 300, fullSpeed))
+	if got := Diagnose("g", stopped, Limits{StallAfter: time.Hour}).Verdicts[0]; got.Cause != Fine {
+		t.Errorf("after 5m with a limit of 1h: got %+v, want %s", got, Fine)
+	}
+}

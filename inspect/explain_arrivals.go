@@ -1,0 +1,210 @@
+package inspect
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/groupkit/groupkit/inspect/explain"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
+	"github.com/groupkit/groupkit/inspect/internal/wire"
+)
+
+const (
+	// Explain looks up the log end offset at the times of a partition's earlier commits. These times are
+	// minLookupStep apart or more, and further apart the older they are, which covers about ten minutes.
+	minLookupStep = 5 * time.Second
+	maxLookups    = 34
+	// lookupBudget limits the lookups in all partitions together, down to minLookups in each.
+	lookupBudget = 20_000
+	minLookups   = 6
+)
+
+// A timeLookup finds the first record of a partition at or after a time.
+type timeLookup struct {
+	at time.Time
+	// first has a negative offset if there is no such record.
+	first timedOffset
+}
+
+// lookUpTimes returns the lookups of the given times, in order. A partition's list ends at its first failure.
+func (in *Inspector) lookUpTimes(ctx context.Context, times map[rpc.PartitionID][]time.Time) map[rpc.PartitionID][]timeLookup {
+	if len(times) == 0 {
+		return nil
+	}
+	ctx, cancel := rpc.Step(ctx, rpc.Half)
+	defer cancel()
+	topics := map[string]bool{}
+	for p := range times {
+		topics[p.Topic] = true
+	}
+	leaders := in.cluster.Leaders(ctx, wire.SortedKeys(topics), nil).ByName
+	byLeader := map[int32][]rpc.PartitionID{}
+	for p := range times {
+		if leader := rpc.LeaderIn(leaders, p); leader >= 0 {
+			byLeader[leader] = append(byLeader[leader], p)
+		}
+	}
+	var mu sync.Mutex
+	all := map[rpc.PartitionID][]timeLookup{}
+	rpc.EachNode(slices.Collect(maps.Keys(byLeader)), func(leader int32) {
+		found := in.lookUpTimesAt(ctx, leader, byLeader[leader], times)
+		mu.Lock()
+		defer mu.Unlock()
+		maps.Copy(all, found)
+	})
+	return all
+}
+
+// lookUpTimesAt sends one request per time, because a request can name a partition only once.
+func (in *Inspector) lookUpTimesAt(ctx context.Context, leader int32, partitions []rpc.PartitionID, times map[rpc.PartitionID][]time.Time) map[rpc.PartitionID][]timeLookup {
+	found := map[rpc.PartitionID][]timeLookup{}
+	for i := 0; ; i++ {
+		wanted := map[rpc.PartitionID]int64{}
+		for _, p := range partitions {
+			if len(found[p]) == i && i < len(times[p]) {
+				wanted[p] = max(times[p][i].UnixMilli(), 0) // negative times have other meanings
+			}
+		}
+		if len(wanted) == 0 {
+			return found
+		}
+		results, _ := in.cluster.OffsetsAfter(ctx, leader, wanted) // a failure leaves the progress unknown
+		for p := range wanted {
+			if result, ok := results[p]; ok {
+				found[p] = append(found[p], timeLookup{times[p][i], timedOffset{result.Offset, time.UnixMilli(result.Timestamp)}})
+			}
+		}
+	}
+}
+
+// firstArrivals returns the first record that each partition received after the given time.
+// Partitions without one, or whose leader does not respond, are omitted.
+func (in *Inspector) firstArrivals(ctx context.Context, after map[rpc.PartitionID]time.Time) map[rpc.PartitionID]timedOffset {
+	times := map[rpc.PartitionID][]time.Time{}
+	for p, at := range after {
+		times[p] = []time.Time{at}
+	}
+	arrived := map[rpc.PartitionID]timedOffset{}
+	for p, lookups := range in.lookUpTimes(ctx, times) {
+		if first := lookups[0].first; first.offset >= 0 {
+			arrived[p] = first
+		}
+	}
+	return arrived
+}
+
+// lookupTimes returns the times at which the log end offsets of lagging partitions are needed, latest
+// first and by their producers' clocks. The first two are those of samples, which test the timestamps.
+func (f *groupFacts) lookupTimes(group *Group) map[rpc.PartitionID][]time.Time {
+	all := map[rpc.PartitionID][]time.Time{}
+	for _, row := range group.Lag.Partitions {
+		p := row.id()
+		ends := f.samples.ends(p)
+		if !hasDueRecord(row) || len(ends) == 0 {
+			continue
+		}
+		commits := spacedAdvances(f.commits.all[p], ends[0].At)
+		for _, at := range append([]time.Time{ends[len(ends)-1].At, ends[0].At}, commits...) {
+			all[p] = append(all[p], at.Add(f.clocks.producerAhead(p)))
+		}
+	}
+	for p, times := range all {
+		allowed := max(lookupBudget/len(all), minLookups)
+		all[p] = times[:min(len(times), allowed, maxLookups)]
+	}
+	return all
+}
+
+// spacedAdvances selects times at which the committed offset changed, from before backwards.
+func spacedAdvances(commits []explain.TimedOffset, before time.Time) []time.Time {
+	var times []time.Time
+	for i, c := range slices.Backward(commits) {
+		isUnchanged := i > 0 && c.Offset == commits[i-1].Offset
+		if isUnchanged || !c.At.Before(before) {
+			continue
+		}
+		times = append(times, c.At)
+		age := times[0].Sub(c.At)
+		before = c.At.Add(-max(minLookupStep, age/8))
+	}
+	return times
+}
+
+// earlierEnds converts a partition's lookups to log end offsets before the first sample. It returns false
+// if offsets contradict the timestamps.
+func (f *groupFacts) earlierEnds(p rpc.PartitionID, sampled []explain.TimedOffset) (ends []explain.TimedOffset, isPlausible bool) {
+	first, last := sampled[0], sampled[len(sampled)-1]
+	ahead := f.clocks.producerAhead(p)
+	for _, lookup := range f.lookups[p] {
+		end := explain.TimedOffset{At: lookup.at.Add(-ahead), Offset: min(lookup.first.offset, last.Offset)}
+		unchangedUntil := lookup.first.at.Add(-ahead)
+		if lookup.first.offset < 0 {
+			end.Offset, unchangedUntil = last.Offset, last.At
+		}
+		if isTooLow(end, f.commits.all[p]) || isTooLow(end, sampled) || isTooHigh(end, sampled) {
+			return nil, false
+		}
+		if !end.At.Before(first.At) {
+			continue
+		}
+		end.Offset = min(end.Offset, first.Offset)
+		ends = append(ends, end)
+		if unchangedUntil.After(end.At) && unchangedUntil.Before(first.At) {
+			ends = append(ends, explain.TimedOffset{At: unchangedUntil, Offset: end.Offset})
+		}
+	}
+	slices.SortFunc(ends, func(a, b explain.TimedOffset) int { return a.At.Compare(b.At) })
+	return ends, true
+}
+
+// misdated returns the partitions whose timestamps contradict their offsets.
+func (f *groupFacts) misdated() map[rpc.PartitionID]bool {
+	misdated := map[rpc.PartitionID]bool{}
+	for p := range f.lookups {
+		_, isPlausible := f.earlierEnds(p, f.samples.ends(p))
+		misdated[p] = !isPlausible
+	}
+	return misdated
+}
+
+// lookupTolerance allows for the producer's batching, and for the error of its measured clock.
+const lookupTolerance = 3 * time.Second
+
+// isTooLow reports whether a higher offset existed before a supposed log end offset.
+func isTooLow(end explain.TimedOffset, known []explain.TimedOffset) bool {
+	return slices.ContainsFunc(known, func(k explain.TimedOffset) bool {
+		return k.Offset > end.Offset && end.At.Sub(k.At) > lookupTolerance
+	})
+}
+
+// isTooHigh reports whether the log was shorter after a supposed log end offset.
+func isTooHigh(end explain.TimedOffset, sampled []explain.TimedOffset) bool {
+	return slices.ContainsFunc(sampled, func(s explain.TimedOffset) bool {
+		return s.Offset < end.Offset && s.At.Sub(end.At) > lookupTolerance
+	})
+}
+
+// offsetHistories returns an observation for each partition with a committed offset.
+func (f *groupFacts) offsetHistories(group *Group) []explain.Observation {
+	if wire.OrEmpty(group.Type) == wire.TypeShare {
+		return nil // it has no commits
+	}
+	var all []explain.Observation
+	for _, row := range group.Lag.Partitions {
+		p := row.id()
+		ends := f.samples.ends(p)
+		isLeftover := row.Unsubscribed && !hasDueRecord(row)
+		if row.Committed == nil || len(ends) == 0 || isLeftover {
+			continue
+		}
+		earlier, _ := f.earlierEnds(p, ends)
+		all = append(all, explain.Observation{At: f.period.To, Source: explain.SourcePoll, Offsets: &explain.OffsetHistory{
+			Topic: p.Topic, Partition: p.Partition, Committed: *row.Committed,
+			Commits: f.commits.all[p], Ends: ends, EarlierEnds: earlier,
+		}})
+	}
+	return all
+}
