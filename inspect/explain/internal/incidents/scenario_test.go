@@ -1,0 +1,152 @@
+package incidents
+
+import (
+	"math"
+	"math/rand/v2"
+	"time"
+
+	"github.com/groupkit/groupkit/inspect/explain"
+)
+
+// A condition is the truth about a group, from scenario.Onset on.
+type condition string
+
+const (
+	keepsUp    condition = "keeps up"
+	delayed    condition = "steady delay" // from the start
+	recovered  condition = "outage is over"
+	rewound    condition = "rewind"
+	deployed   condition = "deploy"
+	autoscaled condition = "autoscaling"
+	scheduled  condition = "scheduled job"
+
+	slow      condition = "too slow"
+	surge     condition = "traffic surge"
+	stopped   condition = "stopped"
+	abandoned condition = "abandoned topic"
+	churning  condition = "churn"
+)
+
+// faults has the correct cause for each condition that is not healthy.
+var faults = map[condition]explain.Cause{
+	slow: explain.FallingBehind, surge: explain.FallingBehind, stopped: explain.Stalled,
+	abandoned: explain.AbandonedTopic, churning: explain.LeavesRepeatedly,
+}
+
+type traffic string
+
+const (
+	steady traffic = "steady"
+	bursty traffic = "bursty"
+	idle   traffic = "idle"
+)
+
+type timestamps string
+
+const (
+	accurate timestamps = "accurate"
+	skewed   timestamps = "skewed"
+	shuffled timestamps = "shuffled" // event times from the past day
+)
+
+// A scenario has the parameters of one group. Times count from the group's creation.
+type scenario struct {
+	Condition           condition
+	Onset, Asked, For   time.Duration
+	Members, Partitions int
+	OneMember           bool // only the first member slows down or stops
+
+	CommitEvery      time.Duration
+	CommitsUnchanged bool          // as the Java client does
+	Speed, SlowSpeed float64       // relative to the mean traffic
+	Delay            time.Duration // also the length of an outage
+
+	Traffic           traffic
+	Rate              float64 // mean records per second and partition
+	BurstEvery, Burst time.Duration
+	Markers           bool
+	Timestamps        timestamps
+	Skew              time.Duration
+
+	KIP848, HiddenLog, DroppedTopic bool
+}
+
+func newScenario(r *rand.Rand) scenario {
+	s := scenario{
+		Condition: oneOf(r, keepsUp, keepsUp, delayed, recovered, rewound, deployed, autoscaled, scheduled,
+			slow, slow, surge, stopped, stopped, abandoned, churning),
+		For:              oneOf(r, 0, 0, 0, 0, 30*time.Second),
+		Members:          1 + r.IntN(3),
+		OneMember:        r.IntN(2) == 0,
+		CommitEvery:      between(r, 100*time.Millisecond, 5*time.Minute),
+		CommitsUnchanged: r.IntN(2) == 0,
+		Speed:            1.1 + 0.9*r.Float64(),
+		SlowSpeed:        0.05 + 0.85*r.Float64(),
+		Delay:            between(r, 20*time.Second, 3*time.Minute),
+		Traffic:          oneOf(r, steady, steady, bursty, idle),
+		Rate:             math.Pow(50, r.Float64()),
+		BurstEvery:       between(r, 10*time.Second, 2*time.Minute),
+		Markers:          r.IntN(4) == 0,
+		Timestamps:       accurate,
+		Skew:             oneOf[time.Duration](r, -1, 1) * between(r, 2*time.Second, 2*time.Hour),
+		KIP848:           r.IntN(2) == 0,
+		HiddenLog:        r.IntN(4) == 0,
+		DroppedTopic:     r.IntN(5) == 0,
+	}
+	s.Partitions = s.Members + r.IntN(3)
+	s.Burst = between(r, time.Second, s.BurstEvery/3)
+	if r.IntN(6) == 0 {
+		s.Timestamps = oneOf(r, skewed, skewed, shuffled)
+	}
+	needsLoad := s.Condition == slow || s.Condition == surge || s.Condition == delayed
+	if s.Traffic == idle && needsLoad {
+		s.Traffic = steady
+	}
+	if s.Traffic == idle {
+		s.Rate = 1 / between(r, 10*time.Second, 5*time.Minute).Seconds()
+	}
+	s.Onset = between(r, 5*time.Minute, 10*time.Minute) + 4*s.CommitEvery
+	s.Asked = s.Onset + time.Duration(r.Int64N(int64(8*time.Minute+10*s.CommitEvery)))
+	return s
+}
+
+// end is a time after Explain has returned.
+func (s scenario) end() time.Duration { return s.Asked + s.For + 20*time.Second }
+
+// arrivalRate returns the records per second that a partition receives at a time.
+func (s scenario) arrivalRate(at time.Duration) float64 {
+	rate := s.Rate
+	if s.Condition == surge && at >= s.Onset {
+		rate *= s.Speed / max(s.SlowSpeed, 0.3)
+	}
+	switch {
+	case s.Traffic != bursty:
+		return rate
+	case at%s.BurstEvery < s.Burst:
+		return rate * float64(s.BurstEvery) / float64(s.Burst)
+	}
+	return 0
+}
+
+// capacity returns the records per second that the owner of a partition can handle at a time.
+func (s scenario) capacity(partition int32, at time.Duration) float64 {
+	isAffected := !s.OneMember || int(partition)%s.Members == 0
+	switch {
+	case !isAffected:
+	case s.Condition == recovered && at >= s.Onset-s.Delay && at < s.Onset:
+		return 0
+	case s.Condition == stopped && at >= s.Onset:
+		return 0
+	case s.Condition == slow && at >= s.Onset:
+		return s.SlowSpeed * s.Rate
+	}
+	return s.Speed * max(s.Rate, 1)
+}
+
+func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
+
+// between returns a whole number of ticks, distributed evenly on a logarithmic scale.
+func between(r *rand.Rand, least, most time.Duration) time.Duration {
+	factor := math.Pow(float64(most)/float64(least), r.Float64())
+	return time.Duration(float64(least) * factor).Round(tick)
+}
