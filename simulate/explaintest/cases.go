@@ -293,7 +293,20 @@ func kip848Cases() []Case {
 			provoke: func(ctx context.Context, g *Group) {
 				slow := g.started()[1]
 				slow.slowDown(ctx, 20*time.Second)
-				slow.batchTime.Store(0) // after more such batches, the group would also fall behind
+				slow.batchTime.Store(0)
+				g.startPlain("d", kip848)
+			},
+			cause: explain.SlowToRejoin, says: `the client "slow"`, missedBy: []Source{fromLog, fromEvents},
+		},
+		{
+			Name: "a KIP-848 member that stays slow",
+			setUp: func(g *Group) {
+				g.startPlain("a", kip848)
+				g.startPlain("slow", kip848, kgo.BlockRebalanceOnPoll())
+				g.AwaitMembers(2)
+			},
+			provoke: func(ctx context.Context, g *Group) {
+				g.started()[1].slowDown(ctx, 20*time.Second)
 				g.startPlain("d", kip848)
 			},
 			cause: explain.SlowToRejoin, says: `the client "slow"`, missedBy: []Source{fromLog, fromEvents},
