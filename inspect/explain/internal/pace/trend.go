@@ -84,6 +84,21 @@ func (t trend) peak() int {
 	return peak
 }
 
+func (t trend) meanLag() float64 {
+	var sum float64
+	for _, p := range t {
+		sum += float64(p.lag())
+	}
+	return sum / float64(len(t))
+}
+
+// oscillates reports whether the rise from the first position to the last hardly shows in the mean lag.
+// With even growth, the two halves differ by half of the rise.
+func (t trend) oscillates() bool {
+	middle := len(t) / 2
+	return t[middle:].meanLag()-t[:middle].meanLag() < float64(t.rise())/4
+}
+
 // largestFall returns the most lag that the group has worked off.
 func (t trend) largestFall() int64 {
 	var highest, fall int64
@@ -127,7 +142,7 @@ func (t trend) growth() (Growth, bool) {
 	rising := backlog.fromTrough()
 	peak := rising.peak()
 	climb, lull := rising[:min(peak+1, len(rising))], rising[peak:]
-	if len(climb) < minCommits || rising.rise() < rising.noise() {
+	if len(climb) < minCommits || rising.rise() < rising.noise() || rising.oscillates() {
 		return Growth{}, false
 	}
 	g := Growth{Span: rising.span(), arriving: rising.arriving(), handled: rising.recent().handled()}
