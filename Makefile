@@ -10,10 +10,22 @@ PLUGINS := plugin/otel plugin/prom
 # Modules whose code is checked.
 MODULES := . examples/stateful integration integration/browser simulate bench tools $(PLUGINS)
 
-.PHONY: help demo kafka playground test unit smoke extended race simulate compare compare-balance compare-releases compat fuzz mutate integration full predict soak release-snapshot lint vet-platforms vulncheck bench bench-deploy bench-failure bench-skew bench-inspect bench-transact cost
+# All targets, in the order of `make help`.
+EVERYDAY := help demo kafka test unit smoke lint
+CI_TESTS := extended race simulate compare-releases integration vet-platforms
+LONG_TESTS := compat compare compare-balance full fuzz mutate predict soak
+BENCHMARKS := bench cost bench-deploy bench-failover bench-failure bench-inspect bench-skew bench-transact
+RELEASING := vulncheck release-snapshot playground
+.PHONY: $(EVERYDAY) $(CI_TESTS) $(LONG_TESTS) $(BENCHMARKS) $(RELEASING)
+
+describe = echo '$(1)'; for target in $(2); do printf '  %-18s' $$target; sed -n "s/^$$target:.*\#\# //p" Makefile; done
 
 help: ## list the targets
-	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | expand -t 14
+	@$(call describe,Every day,$(EVERYDAY))
+	@$(call describe,The rest of CI,$(CI_TESTS))
+	@$(call describe,Longer tests,$(LONG_TESTS))
+	@$(call describe,Benchmarks,$(BENCHMARKS))
+	@$(call describe,Releasing,$(RELEASING))
 
 demo: ## a custom assignor, the leader hook and the inspector, on an embedded cluster
 	go run ./cmd/groupctl demo
@@ -37,7 +49,7 @@ test: ## all unit tests, then the smoke test on a real Kafka; needs only Go and 
 	@$(MAKE) --no-print-directory unit
 	@$(MAKE) --no-print-directory smoke
 
-extended: $(BIN)/gotestsum ## what CI runs after `make test`: the race detector, simulations and the other tests on a real Kafka
+extended: $(BIN)/gotestsum ## what CI runs after `make test`: the race detector, simulations, random programs and the other tests on a real Kafka
 	@$(MAKE) --no-print-directory -j2 race simulate
 	@$(MAKE) --no-print-directory compare-releases
 	@$(MAKE) --no-print-directory integration
@@ -202,6 +214,10 @@ bench-deploy: ## deploy downtime compared with kgo, Java and sarama, and with st
 	scripts/debian-packages.sh mvn=maven 'javac=openjdk-17-jdk-headless|openjdk-21-jdk-headless'
 	go -C integration build -o $(BIN)/deploy ./deploy
 	cd integration && ./engine.sh run -- $(BIN)/deploy -setups '$(SETUPS)' -repeat '$(REPEAT)'
+
+bench-failover: ## waits after a lost member with and without standbys, and the sessions that outlast a broker failure (8 minutes)
+	GROUPKIT_FULL=1 GROUPKIT_FIGURES=1 integration/engine.sh run -- integration/test.sh -v -timeout 20m \
+	  -run 'TestStandbyFailover|TestSessionsInACoordinatorFailure' ./bench
 
 bench-failure: ## the writes that bad rows and an outage cost a Sink, a batch handler and a kgo loop, in virtual time
 	GROUPKIT_FULL=1 go test $(TAGS) -cpu 1 -count=1 -v -run TestFailureCost ./member/released
