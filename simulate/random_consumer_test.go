@@ -193,9 +193,17 @@ func (w *randomRun) work(ctx context.Context, p *runProcess, records []*kgo.Reco
 		return err
 	}
 	if (w.byKey || w.deadLetters) && w.roll(20) == 0 {
-		return errFlaky
+		return w.flakyError()
 	}
 	return nil
+}
+
+// flakyError returns errFlaky, with or without the mark of an outage.
+func (w *randomRun) flakyError() error {
+	if w.roll(2) == 0 {
+		return member.Unavailable(errFlaky)
+	}
+	return errFlaky
 }
 
 // poison returns an error for one record in 40, which is permanent for half of them.

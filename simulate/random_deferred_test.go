@@ -83,7 +83,7 @@ func (w *randomRun) startDeferred(ctx context.Context, p *runProcess, records []
 		return nil
 	}
 	if w.roll(4) == 0 {
-		return errFlaky
+		return w.flakyError()
 	}
 	return Work(w.deferredTime())(ctx, records)
 }
@@ -184,7 +184,7 @@ func (w *randomRun) deferredWork(ctx context.Context, records []*kgo.Record) err
 		return err
 	}
 	if !w.calm && w.roll(20) == 0 {
-		return errFlaky
+		return w.flakyError()
 	}
 	return w.poison(records)
 }
