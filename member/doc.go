@@ -20,6 +20,7 @@
 //   - [Config] configures it. Only Group and Topics are required.
 //   - [Member.RunUntil] consumes until its context is canceled, and then shuts down gracefully.
 //   - [Each] turns a function of one record into a handler.
+//   - [Permanent] marks the error of a bad record, and [Unavailable] that of an outage.
 //   - [DeadLetterPermanent] dead-letters bad records, and retries all others.
 //   - [Member.Health] reports whether the member is ready, and if not, why.
 //   - [Protocol] selects a built-in or custom assignor.

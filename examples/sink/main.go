@@ -6,6 +6,7 @@ package main
 import (
 	"bufio"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"log"
@@ -53,5 +54,11 @@ func write(_ context.Context, records []*kgo.Record) error {
 		fmt.Fprintf(out, "%s\n", record.Value)
 	}
 	fmt.Fprintf(out, "flushed %d records\n", len(records))
-	return out.Flush()
+	err := out.Flush()
+	// No record is at fault for a full disk, so the sink waits and repeats the batch. Leave an error
+	// unmarked if a smaller batch may cure it, as with a statement's timeout.
+	if errors.Is(err, syscall.ENOSPC) {
+		return member.Unavailable(err)
+	}
+	return err
 }
