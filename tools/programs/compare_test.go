@@ -30,7 +30,7 @@ func TestComparisonCountsOnlyDifferencesThatRepeat(t *testing.T) {
 		"slow by chance":         {[]measurements{slow, slow, slow, usual}, same},
 		"faster":                 {[]measurements{{wait: 1}}, better},
 		"one skipped record":     {[]measurements{{wait: 1, skipped: 1}}, worse},
-		"more writes":            {[]measurements{{wait: 50, writes: 1000}}, worse},
+		"more writes":            {[]measurements{{wait: 45, writes: 1000}}, worse},
 		"more writes, less wait": {[]measurements{{wait: 30, writes: 1000}}, same},
 		"fails once":             {[]measurements{slow, nil, usual}, failed},
 	} {

@@ -23,4 +23,65 @@ func (d difference) covers(release string, name measureName, traits []string) bo
 	return slices.Contains(d.releases, release) && slices.Contains(d.measures, name)
 }
 
-var known = []difference{}
+// The releases that programs are compared with.
+const (
+	v050 = "be254bb6"
+	v060 = "aacd1e87"
+)
+
+var known = []difference{
+	{
+		sentence: "Without that mark, a sink whose `OnFailure` dead-letters every error now moves more good records in an outage.",
+		releases: []string{v060},
+		measures: []measureName{deadLettered, calls, writes},
+		programs: "style=.*sink policy=dead-letter-all fault=(outage|shard-down)",
+	},
+	{
+		sentence: "A sink that skips a run of bad records stays slow, because `Skip` cannot be undone: mark their error as `Permanent`.",
+		releases: []string{v050},
+		measures: []measureName{wait, unready},
+		programs: "style=.*sink policy=skip-.* fault=(bad-run|many-bad-rows)",
+	},
+	{
+		sentence: "Consecutive bad records slow a sink down unless their error is `Permanent`.",
+		releases: []string{v050},
+		measures: []measureName{wait, unready},
+		programs: "style=.*sink policy=(dead-letter-.*|stop-in-outage) fault=(bad-run|many-bad-rows)",
+	},
+	{
+		sentence: "An unmarked outage then costs up to ten writes per second.",
+		releases: []string{v060},
+		measures: []measureName{calls, writes},
+		programs: "style=.*sink retry-topic=true fault=(outage|shard-down)",
+	},
+	{
+		sentence: "That can make the member unready if its `StallTimeout` is below 7 s.",
+		releases: []string{v050, v060},
+		measures: []measureName{unready},
+		programs: "style=.*sink stall=3s fault=quota",
+	},
+	{
+		sentence: "With `Concurrency`, failing partitions then get their turn sooner, and reach `OnFailure` more often.",
+		releases: []string{v060},
+		measures: []measureName{skipped, deadLettered},
+		programs: "style=.*-each concurrency=2 policy=.*-all fault=shard-down",
+	},
+	{
+		sentence: "If only some of the writes fail, retried records can therefore reach `OnFailure` sooner.",
+		releases: []string{v060},
+		measures: []measureName{skipped},
+		programs: "style=.*sink retry-topic=true policy=skip-all fault=shard-down",
+	},
+	{
+		sentence: "A `Sink` backs off as a whole during an outage. Records therefore take longer to use up their `Attempts`.",
+		releases: []string{v050},
+		measures: []measureName{unready},
+		programs: "style=.*sink policy=(skip|dead-letter)-all fault=(outage|shard-down)",
+	},
+	{
+		sentence: "If a handler filters records before a `Sink`, those that precede a bad one can be written twice.",
+		releases: []string{v050},
+		measures: []measureName{duplicates},
+		programs: "style=filtered-sink fault=(.*-rows?|bad-run)",
+	},
+}

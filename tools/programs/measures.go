@@ -22,7 +22,7 @@ type measure struct {
 	name   measureName
 	factor float64
 	slack  float64
-	isCost bool // it may grow if records wait less in return
+	isCost bool // it may grow if records wait clearly less in return
 }
 
 var measures = []measure{
@@ -40,7 +40,7 @@ var measures = []measure{
 func (m measure) isWorse(runs, others []measurements) bool {
 	for _, run := range runs {
 		for _, other := range others {
-			paysOff := m.isCost && run[wait] < other[wait]
+			paysOff := m.isCost && other[wait]-run[wait] > max(15, other[wait]/4)
 			limit := m.factor*float64(other[m.name]) + m.slack
 			if paysOff || float64(run[m.name]) <= limit {
 				return false

@@ -3,6 +3,8 @@ package random
 import (
 	"cmp"
 	"time"
+
+	"github.com/groupkit/groupkit/member"
 )
 
 // A result is what a user would see of a run.
@@ -11,16 +13,41 @@ type result struct {
 	Measures map[string]int // less is better; tools/programs defines them
 }
 
-// A trail says where a row can be found in Kafka after a run.
+// A trail says what the members did with a row, apart from storing it.
 type trail struct {
 	forwarded    bool
 	deadLettered bool
+	skipped      bool // according to an event
 	moved        bool // to the retry topic
 	awaitsRetry  bool // it is not committed there
 }
 
+func (t trail) isDropped() bool { return t.deadLettered || t.skipped }
+
+type place struct {
+	topic     string
+	partition int32
+	offset    int64
+}
+
+func (r *run) skips() map[place]bool {
+	skips := make(map[place]bool)
+	for _, m := range r.started {
+		for _, e := range m.Events() {
+			if e.Kind == member.EventSkipped {
+				skips[place{e.Topic, e.Partition, e.Offset}] = true
+			}
+		}
+	}
+	return skips
+}
+
 func (r *run) trails() []trail {
+	skips := r.skips()
 	trails := make([]trail, rows)
+	for id := range trails {
+		trails[id].skipped = skips[place{"in", int32(id % r.partitions), int64(id / r.partitions)}]
+	}
 	for _, record := range r.kafka.Records("out") {
 		trails[rowOf(record)].forwarded = true
 	}
@@ -31,6 +58,7 @@ func (r *run) trails() []trail {
 	for _, record := range r.kafka.Records(retryTopic) {
 		trail := &trails[rowOf(record)]
 		trail.moved = true
+		trail.skipped = trail.skipped || skips[place{retryTopic, record.Partition, record.Offset}]
 		trail.awaitsRetry = trail.awaitsRetry || record.Offset >= committed[record.Partition]
 	}
 	return trails
@@ -46,13 +74,9 @@ func (r *run) audit() result {
 	return result{Traits: r.traits(), Measures: r.measure(trails)}
 }
 
-func (r *run) isDropped(id row, t trail) bool {
-	return t.deadLettered || r.consumer.skippable[id].Load()
-}
-
 func (r *run) checkCommit(id row, t trail) {
 	committed, stored := r.committedAt[id], r.store.storedAt[id]
-	needsNoWrite := r.consumer.filters(id) || r.isDropped(id, t) || t.awaitsRetry
+	needsNoWrite := r.consumer.filters(id) || t.isDropped() || t.awaitsRetry
 	switch {
 	case committed.IsZero() || needsNoWrite:
 	case stored.IsZero():
@@ -74,7 +98,7 @@ func (r *run) checkOrder(trails []trail) {
 	}
 	newest := make([]row, streams)
 	for _, id := range r.store.order {
-		if trails[id].moved || r.isDropped(id, trails[id]) {
+		if trails[id].moved || trails[id].isDropped() {
 			continue
 		}
 		stream := int(id) % streams

@@ -23,8 +23,7 @@ type consumer struct {
 	program
 	store *store
 
-	calls      atomic.Int64      // of handlers that the member does not recognize as Each or Sink
-	skippable  [rows]atomic.Bool // OnFailure has returned Skip for the row
+	calls      atomic.Int64 // of handlers that the member does not recognize as Each or Sink
 	background sync.WaitGroup
 }
 
@@ -61,10 +60,11 @@ func (c *consumer) onFailure(ctx context.Context, f member.Failure) member.Decis
 	case deadLetterRows, deadLetterAll:
 		return member.DeadLetter
 	case skipRows, skipAll:
-		for _, r := range f.Records {
-			c.skippable[rowOf(r)].Store(true)
-		}
 		return member.Skip
+	case stopInOutage:
+		if errors.Is(f.Err, errRow) {
+			return member.DeadLetter
+		}
 	case stopPartition:
 		return member.StopPartition
 	}
@@ -126,6 +126,9 @@ func (c *consumer) wrap(next member.Handler) member.Handler {
 
 func (c *consumer) writeAndFinish(ctx context.Context, records []*kgo.Record) error {
 	if err := member.Each(c.store.writeOne)(ctx, records); err != nil {
+		if c.joinsError {
+			return errors.Join(err, errors.New("no checkpoint was saved"))
+		}
 		return err
 	}
 	if c.style == checkpointed {

@@ -29,6 +29,7 @@ const (
 	permanent      policy = "permanent"        // DeadLetterPermanent, and bad rows are marked
 	deadLetterRows policy = "dead-letter-rows" // it recognizes bad rows, and retries other errors
 	skipRows       policy = "skip-rows"        // likewise
+	stopInOutage   policy = "stop-in-outage"   // it dead-letters bad rows, and stops the member at other errors
 	deadLetterAll  policy = "dead-letter-all"
 	skipAll        policy = "skip-all"
 	stopPartition  policy = "stop-partition"
@@ -44,7 +45,7 @@ const (
 	manyBadRows fault = "many-bad-rows" // 5%
 	badRun      fault = "bad-run"       // 60 consecutive rows
 	lateRows    fault = "late-rows"     // 1% are rejected for their first 3 s, as if their parent row were missing
-	outage      fault = "outage"        // for a minute
+	outage      fault = "outage"        // for outageTime
 	shardDown   fault = "shard-down"    // likewise, for every other partition
 	quota       fault = "quota"         // one write per quotaInterval, in bursts of five
 	flaky       fault = "flaky"         // a fifth of the writes fail
@@ -64,11 +65,12 @@ const (
 
 // A program is everything that a seed decides. Zero values select the library's defaults.
 type program struct {
-	style    style
-	byKey    bool
-	stateful bool          // RunPartitions
-	timeout  time.Duration // of a wrapper
-	maxBatch int
+	style      style
+	byKey      bool
+	stateful   bool          // RunPartitions
+	timeout    time.Duration // of a wrapper
+	joinsError bool          // with one of its own, so that nothing that Each has finished counts
+	maxBatch   int
 
 	policy       policy
 	retryTopic   bool
@@ -83,6 +85,7 @@ type program struct {
 	changeAt   time.Duration
 
 	faults        []fault
+	outageTime    time.Duration
 	outageAt      time.Duration
 	quotaInterval time.Duration
 	latency       time.Duration
@@ -94,7 +97,7 @@ func draw(r *rand.Rand) program {
 	p := program{
 		style:        pick(r, sink, sink, sink, sink, filteredSink, timedSink, batch, each, checkpointed, checkpointed, flushed, flushed, deferred, forwarding),
 		maxBatch:     pick(r, 50, 100, 1000, 10_000),
-		policy:       pick(r, permanent, permanent, permanent, deadLetterRows, deadLetterRows, skipRows, deadLetterAll, skipAll, stopPartition, stopMember),
+		policy:       pick(r, permanent, permanent, permanent, deadLetterRows, deadLetterRows, skipRows, stopInOutage, deadLetterAll, skipAll, stopPartition, stopMember),
 		attempts:     pick(r, 0, 0, 1, 3),
 		backoff:      pick(r, 0, 0, 0, 200*time.Millisecond, 2*time.Second),
 		concurrency:  pick(r, 0, 0, 0, 2),
@@ -103,6 +106,7 @@ func draw(r *rand.Rand) program {
 		live:         pick(r, true, false),
 		change:       pick(r, steady, steady, steady, join, deploy, restart),
 		changeAt:     pick(r, 5*time.Second, 30*time.Second),
+		outageTime:   pick(r, 10*time.Second, time.Minute, 3*time.Minute),
 		latency:      pick(r, 2*time.Millisecond, 20*time.Millisecond, 200*time.Millisecond),
 	}
 	p.byKey = r.IntN(6) == 0
@@ -114,7 +118,7 @@ func draw(r *rand.Rand) program {
 		p.faults = append(p.faults, pick(r, oneBadRow, someBadRows, manyBadRows, badRun, lateRows, outage, shardDown, quota, quota, flaky, sizeLimit, slowdowns))
 	}
 	if p.live {
-		p.outageAt = pick(r, 0, 10*time.Second)
+		p.outageAt = pick(r, 0, 10*time.Second, 40*time.Second)
 	}
 	if p.has(quota) {
 		p.quotaInterval = pick(r, 100*time.Millisecond, 500*time.Millisecond, time.Second)
@@ -124,6 +128,7 @@ func draw(r *rand.Rand) program {
 		p.timeout = pick(r, time.Second, 10*time.Second)
 	case checkpointed, flushed: // the member sizes their calls by time
 		p.timeout = pick(r, 0, 10*time.Second)
+		p.joinsError = r.IntN(4) == 0
 		p.faults[0] = pick(r, p.faults[0], slowdowns)
 	}
 	return p
@@ -138,7 +143,7 @@ func (p program) has(f fault) bool { return slices.Contains(p.faults, f) }
 // traits describes the program. The known differences in tools/programs select programs by these.
 func (p program) traits() []string {
 	traits := slices.Concat(
-		trait("style", p.style), trait("by-key", p.byKey), trait("stateful", p.stateful), trait("timeout", p.timeout), trait("batch", p.maxBatch),
+		trait("style", p.style), trait("by-key", p.byKey), trait("stateful", p.stateful), trait("timeout", p.timeout), trait("joins-error", p.joinsError), trait("batch", p.maxBatch),
 		trait("policy", p.policy), trait("retry-topic", p.retryTopic), trait("attempts", p.attempts), trait("backoff", p.backoff),
 		trait("concurrency", p.concurrency), trait("stall", p.stallTimeout),
 		trait("partitions", p.partitions), trait("live", p.live), trait("change", p.change), trait("latency", p.latency), trait("quota", p.quotaInterval),

@@ -48,6 +48,7 @@ type run struct {
 	store    *store
 	consumer *consumer
 
+	started  []*membertest.Member
 	members  []*membertest.Member // that are not being stopped, oldest first
 	stopping sync.WaitGroup
 	ended    atomic.Int64 // members whose Run returned by itself
@@ -129,6 +130,7 @@ func (r *run) startMember() {
 		}
 		return err
 	})
+	r.started = append(r.started, started)
 	r.members = append(r.members, started)
 }
 

@@ -135,7 +135,7 @@ func (s *store) takeToken() bool {
 
 func (s *store) isOutageTime() bool {
 	elapsed := time.Since(s.began) - s.outageAt
-	return elapsed >= 0 && elapsed < time.Minute
+	return elapsed >= 0 && elapsed < s.outageTime
 }
 
 func (s *store) isUnreachable(r row) bool {

@@ -4,17 +4,27 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+	"time"
 
 	"github.com/groupkit/groupkit/member"
 )
 
 func TestUnavailableCostsNoRecordInRandomPrograms(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range uint64(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 1))
 			p := draw(random)
 			p.faults = []fault{outage, flaky}
+			// With these, every style has finished well before the horizon.
+			p.outageTime = 10 * time.Second
+			p.latency = 2 * time.Millisecond
+			p.backoff = 10 * time.Millisecond
+			p.partitions = 24
+			p.concurrency = 0
 			measures := execute(t, p, random, member.Unavailable).Measures
+			if measures["wait"] > 60 {
+				t.Errorf("got a mean wait of %d s, want at most 60", measures["wait"])
+			}
 			for _, name := range []string{"dead-lettered", "skipped", "ended"} {
 				if measures[name] != 0 {
 					t.Errorf("%s: got %d, want 0", name, measures[name])
