@@ -206,9 +206,29 @@ func TestCallSizesShrinkAfterADeadlineWhateverItsMark(t *testing.T) {
 			})
 			m.WaitCommitted()
 			w.want(400)
-			if got := len(eventsOf(m, member.EventHandlerFailed)); got != 2 { // the short call between them is still fast
-				t.Errorf("got %d failed calls, want 2", got)
+			if got := len(eventsOf(m, member.EventHandlerFailed)); got < 1 || got > 3 { // calls grow again before the slow records
+				t.Errorf("got %d failed calls, want 1 to 3", got)
 			}
 		})
 	}
+}
+
+func TestWrappedEachThatHidesItsErrorPassesARateLimit(t *testing.T) {
+	inWorld(t, 100, func(t *testing.T, w *world) {
+		requests := make(map[int64]int) // by second
+		each := member.Each(func(context.Context, *kgo.Record) error {
+			requests[time.Now().Unix()]++
+			if requests[time.Now().Unix()] > 10 {
+				return errDown
+			}
+			return nil
+		})
+		w.Start(configure(member.Config{}), func(ctx context.Context, records []*kgo.Record) error {
+			if each(ctx, records) != nil {
+				return member.Unavailable(errors.New("too many requests"))
+			}
+			return nil
+		}).WaitCommitted()
+		w.want(100)
+	})
 }

@@ -120,6 +120,13 @@ func (l *backlog) requeue(w write, err error) bool {
 	return w.queue.halve(w.batch, err)
 }
 
+// rejoin abandons the search among the new records.
+func (l *backlog) rejoin() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.lanes[fresh].main.rejoin()
+}
+
 // pause waits for d before a failed batch is repeated.
 func (l *backlog) pause(failed batch, d time.Duration, cause error) {
 	l.shed(failed, cause)

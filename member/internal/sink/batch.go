@@ -20,9 +20,9 @@ type part struct {
 	arrived  time.Time
 	admitted chan struct{} // closed when it is buffered
 
-	whole   bool // it is the delivered batch, so its records correspond to those of the call
-	sampled bool // it is not whole, and its first record was written alone after a failure
-	next    int  // the index of the call's first record that is not known to be written
+	whole  bool // it is the delivered batch, so its records correspond to those of the call
+	probed bool // it is not whole, and its first record was written alone after a failure
+	next   int  // the index of the call's first record that is not known to be written
 
 	records []*kgo.Record // those that are in no batch yet
 	bytes   int64         // of those

@@ -33,9 +33,7 @@ func (d *destination) write(b batch, fitting int) error {
 	ended := b.isCanceled()
 	timing.End(time.Now(), meter.Result{Handled: records, Failed: err != nil, Interrupted: ended})
 
-	if err == nil {
-		d.writes.Succeed()
-	} else if !ended && d.logged.Allow(err) {
+	if err != nil && !ended && d.logged.Allow(err) {
 		b[0].of.ack.LogFailure(records, err)
 	}
 	return err

@@ -63,19 +63,62 @@ func TestSinkWaitsInFullAfterASkipWhateverMovesFollow(t *testing.T) {
 
 // The full wait allows for about 70 writes in ten minutes, and a record needs two before it is skipped.
 func TestSinkSkipsNoRecordEarlyBecauseItWasMovedEarly(t *testing.T) {
-	for _, perPartition := range []int{15, 200} {
+	for _, restarts := range []bool{false, true} {
 		withStore(t, func(t *testing.T, s *store) {
 			s.reject = down
-			s.fill(perPartition)
-			m := s.start(member.Config{RetryDelays: []time.Duration{10 * time.Second}, OnFailure: always(member.Skip)}, member.SinkConfig{})
+			s.fill(50)
+			cfg := member.Config{RetryDelays: []time.Duration{10 * time.Second}, OnFailure: always(member.Skip)}
+			m := s.start(cfg, member.SinkConfig{})
 			time.Sleep(time.Minute)
 			early := countEvents(m, member.EventSkipped)
+			if restarts {
+				_ = m.Stop()
+				m = s.start(cfg, member.SinkConfig{})
+			}
 			time.Sleep(9 * time.Minute)
-			if all := countEvents(m, member.EventSkipped); early > 0 || all > 30 {
-				t.Errorf("got %d skipped records after a minute and %d after ten, want none and at most 30", early, all)
+			if all := countEvents(m, member.EventSkipped); early > 0 || all > 20 {
+				t.Errorf("restart %t: got %d skipped records after a minute and %d after ten, want none and at most 20", restarts, early, all)
 			}
 		})
 	}
+}
+
+func TestSinkPassesABadRecordThatAnOutageMovedToARetryTopic(t *testing.T) {
+	withStore(t, func(t *testing.T, s *store) {
+		s.CreateTopic("dead", 1)
+		s.Produce("in", append([]string{"bad"}, make([]string, 300)...)...)
+		began := time.Now()
+		cfg := member.Config{Group: "g", Topics: []string{"in"}, RetryDelays: []time.Duration{10 * time.Second}, DeadLetterTopic: "dead", OnFailure: always(member.DeadLetter)}
+		s.Start(cfg, member.Sink(member.SinkConfig{}, func(_ context.Context, records []*kgo.Record) error {
+			if time.Since(began) < 40*time.Second || string(records[0].Value) == "bad" {
+				return errDown
+			}
+			return nil
+		})).WaitCommitted()
+		if took, dead := time.Since(began), len(s.Records("dead")); took > 2*time.Minute || dead != 1 {
+			t.Errorf("got %d dead-letter records after %s, want 1 within 2m", dead, took)
+		}
+	})
+}
+
+func TestSinkBacksOffInFullAfterAnEarlierMove(t *testing.T) {
+	withStore(t, func(t *testing.T, s *store) {
+		s.CreateTopic("dead", 1)
+		s.reject = func(_ context.Context, records []*kgo.Record) error {
+			if len(records) == 1 && records[0].Offset == 1 {
+				return nil
+			}
+			return errDown
+		}
+		s.fill(2)
+		cfg := member.Config{Attempts: 20, Backoff: func(int) time.Duration { return 0 }, DeadLetterTopic: "dead", OnFailure: always(member.DeadLetter)}
+		s.start(cfg, member.SinkConfig{}).WaitCommitted()
+		s.fill(10)
+		time.Sleep(20 * time.Second)
+		if got := len(s.Records("dead")); got != partitions {
+			t.Errorf("got %d dead-letter records, want only the %d from before the outage", got, partitions)
+		}
+	})
 }
 
 func TestSinkTriesEachPartitionOnceWithoutAnAttempt(t *testing.T) {

@@ -5,6 +5,8 @@ import "time"
 const (
 	// maxRepeats take about 6 s with xsync.Backoff.
 	maxRepeats = 7
+	// minSampled is the size from which the first records of a failed batch are unlikely to be the bad one.
+	minSampled = 32
 	// maxSamples is how many single records must succeed to refute a suspicion. The first may only have been lucky.
 	maxSamples = 2
 	// verdictTime is how long a suspicion stays confirmed or refuted.

@@ -77,7 +77,8 @@ func (w *writer) write(next write) {
 // writeThrottled is like writeWhenAvailable, but also repeats a batch whose failure seems due to a rate limit.
 func (w *writer) writeThrottled(b batch, q *queue) (failed batch, err error) {
 	b, err = w.writeWhenAvailable(b, q)
-	if w.needsSample(b, err) {
+	isLarge := b.count() >= min(minSampled, q.fitting/2)
+	if isLarge && w.needsSample(b, err) {
 		b, err = w.sample(b, q, err)
 	}
 	for repeats := 0; w.throttle.state == confirmed && b.mayBeRefused(err); repeats++ {
@@ -95,7 +96,7 @@ func (w *writer) writeThrottled(b batch, q *queue) (failed batch, err error) {
 
 // needsSample reports whether the result of a write is an occasion to test a suspicion.
 func (w *writer) needsSample(b batch, err error) bool {
-	if w.throttle.state != suspected || w.backoff.covers[fresh] {
+	if w.throttle.state != suspected || w.backoff.paces[fresh] {
 		return false
 	}
 	return b.mayBeRefused(err) && b.count() > 1 && b.lane() == fresh
@@ -133,9 +134,7 @@ func (w *writer) writeWhenAvailable(b batch, q *queue) (failed batch, err error)
 		w.backlog.noteWrite()
 		w.freshSucceeded = err == nil && b.lane() == fresh
 		if err == nil {
-			w.throttle.succeed(w.backoff.isRecovery(b))
-			w.backoff.reset()
-			b.succeed()
+			w.succeed(b)
 			return nil, nil
 		}
 		if !callstate.IsBlameless(err) {
@@ -144,4 +143,14 @@ func (w *writer) writeWhenAvailable(b batch, q *queue) (failed batch, err error)
 		wait := b[0].of.ack.Repeat(err, failures)
 		w.backlog.pause(b, wait, err)
 	}
+}
+
+func (w *writer) succeed(b batch) {
+	isRecovery := w.backoff.isRecovery(b)
+	w.backoff.reset()
+	w.throttle.succeed(isRecovery)
+	if isRecovery && w.throttle.state == suspected {
+		w.backlog.rejoin()
+	}
+	b.succeed()
 }
