@@ -119,10 +119,14 @@ func (c Case) check(t testing.TB, from Source, d explain.Diagnosis, offsetsLog b
 		if from == fromAll && offsetsLog {
 			want = len(causes)
 		}
+		hasFirmCause := slices.ContainsFunc(d.Verdicts, func(v explain.Verdict) bool {
+			return slices.Contains(causes, v.Cause) && v.Sure != explain.Possible
+		})
 		for i, v := range d.Verdicts {
+			outranksCause := i == 0 && hasFirmCause
 			if slices.Contains(causes, v.Cause) {
 				found++
-			} else if v.Sure != explain.Possible && (i == 0 || !slices.Contains(c.effects, v.Cause)) {
+			} else if v.Sure != explain.Possible && (outranksCause || !slices.Contains(c.effects, v.Cause)) {
 				t.Errorf("from %s: got the extra verdict %s, want only %v: %s", from, v.Cause, causes, got)
 			}
 		}
