@@ -21,12 +21,12 @@ var inherited = []string{
 }
 
 // New returns a client with the given client's configuration plus more. It consumes nothing and
-// inherits no hooks. The caller must close it.
+// inherits no hooks. Its seeds follow the brokers that the given client knows. The caller must close it.
 func New(client *kgo.Client, more ...kgo.Opt) (*kgo.Client, error) {
-	return kgo.NewClient(append(options(client), more...)...)
+	return kgo.NewClient(slices.Concat(options(client), seedOptions(client), more)...)
 }
 
-// Dialing is New with another dialer, which also replaces the client's TLS options.
+// Dialing is New with fixed seeds and another dialer, which also replaces the client's TLS options.
 func Dialing(client *kgo.Client, dial kgox.DialFunc, more ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(append(kgox.WithDialer(options(client), dial), more...)...)
 }
