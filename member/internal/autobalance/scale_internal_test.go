@@ -3,6 +3,7 @@ package autobalance
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -210,6 +211,9 @@ func TestScaleAddsOnlyMembersThatCanHelp(t *testing.T) {
 		for now := scaleEpoch; now.Before(scaleEpoch.Add(2 * holdTime)); now = now.Add(minInterval) {
 			p.Observe(now, Reading{"t": samples})
 			s.Update(now, p, g)
+		}
+		if got := p.workload(g, math.MaxInt).useful; got < 1 {
+			t.Errorf("%s: got %d useful members with the highest Concurrency, want at least 1", name, got)
 		}
 		useful := p.workload(g, 8).useful
 		if got, _ := s.Scale(); useful != test.useful || got.Needed <= 2 || got.Needed > useful {

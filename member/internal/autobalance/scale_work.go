@@ -122,6 +122,7 @@ func (p *Policy) workload(g assign.Group, concurrency int) (w workload) {
 	}
 	slices.Sort(w.large)
 	slices.Reverse(w.large)
+	atOnce = min(atOnce, max(active, 1)) // a huge limit would overflow
 	w.useful = (active + atOnce - 1) / atOnce
 	w.err /= cmp.Or(w.steady, 1)
 	w.cost = cmp.Or(demand/cmp.Or(rates, 1), neutral/average)

@@ -4,7 +4,8 @@ import "sync/atomic"
 
 // slots limits the number of running calls to Config.Concurrency. The zero value has no limit.
 type slots struct {
-	free    chan struct{} // holds one token per free slot
+	free    chan struct{} // holds one token per slot that was given back
+	unused  atomic.Int64  // slots that were never taken, if positive; a token for each would make a huge limit slow
 	waiters atomic.Int32
 }
 
@@ -14,12 +15,10 @@ func (s *slots) setLimit(limit int) {
 		return
 	}
 	s.free = make(chan struct{}, limit)
-	for range limit {
-		s.give()
-	}
+	s.unused.Store(int64(limit))
 }
 
-// tryTake takes a slot if one is free.
+// tryTake takes a slot if one is free. Otherwise the caller may wait for a token.
 func (s *slots) tryTake() bool {
 	if s.free == nil {
 		return true
@@ -28,7 +27,7 @@ func (s *slots) tryTake() bool {
 	case <-s.free:
 		return true
 	default:
-		return false
+		return s.unused.Add(-1) >= 0
 	}
 }
 
