@@ -59,6 +59,7 @@ func (p *partition) WithCursor(f func(*fetch.Cursor, fetch.State)) {
 		AtStart:       p.polled == 0 && p.seeks.count == 0 && p.gate.outOfRange == nil,
 		OffsetUnread:  p.watched.stage == blocked.AwaitingOffset,
 		CommitMissing: unresolved != nil && unresolved.offset == kgo.NewOffset().AtCommitted(),
+		TopicID:       p.offsets.topicID,
 		CallTime:      p.callTimeLocked(),
 	})
 }

@@ -150,6 +150,8 @@ func fetchAdvice(err error) string {
 	switch {
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
 		return "grant the principal READ on the topic"
+	case errors.Is(err, kerr.UnknownTopicID):
+		return "the topic was deleted, or its leader has outdated metadata: check that broker's log"
 	case errors.Is(err, kerr.OffsetOutOfRange):
 		return "the committed offset is out of range: reset the group's offset, or remove kgo.NoResetOffset"
 	}

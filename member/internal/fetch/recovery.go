@@ -28,21 +28,23 @@ type recovery struct {
 	halted  <-chan struct{}
 	helpers sync.WaitGroup
 
-	mu       sync.Mutex
-	deleted  map[string]bool // topics, until they are consumed again
-	reviving map[string]bool
-	revived  map[string]time.Time
+	mu         sync.Mutex
+	deleted    map[string]bool // topics, until they are consumed again
+	confirming map[string]bool // topics that may be deleted
+	reviving   map[string]bool
+	revived    map[string]time.Time
 }
 
 func newRecovery(ctx context.Context, f *Fetcher, halted <-chan struct{}) *recovery {
 	return &recovery{
 		fetcher: f, ctx: ctx, halted: halted,
-		deleted: make(map[string]bool), reviving: make(map[string]bool), revived: make(map[string]time.Time),
+		deleted: make(map[string]bool), confirming: make(map[string]bool),
+		reviving: make(map[string]bool), revived: make(map[string]time.Time),
 	}
 }
 
 // fetchFailed handles an error that a poll returned.
-func (r *recovery) fetchFailed(e events.Event) {
+func (r *recovery) fetchFailed(e failure) {
 	f := r.fetcher
 	if errors.Is(e.Err, context.Canceled) || errors.Is(e.Err, context.DeadlineExceeded) {
 		return // the poll was interrupted
@@ -50,19 +52,22 @@ func (r *recovery) fetchFailed(e events.Event) {
 	if group, ok := errors.AsType[*kgo.ErrGroupSession](e.Err); ok && f.cfg.Session.HasReported(group.Err) {
 		return
 	}
-	deleted := errors.Is(e.Err, kerr.UnknownTopicID)
 	report := true
 	if !isDataLoss(e.Err) { // from which kgo recovers
 		e.Attempt, report = f.errors.Add(kgox.TP(e.Topic, e.Partition), e.Err)
-		if e.Attempt == 1 && e.Partition >= 0 && !deleted {
+		if e.Attempt == 1 && e.Partition >= 0 {
 			r.startRevive(e.Topic)
 		}
 	}
 	if report {
-		f.cfg.Events.Emit(e)
+		f.cfg.Events.Emit(e.Event)
 	}
-	if deleted && e.Topic != "" {
+	switch {
+	case !errors.Is(e.Err, kerr.UnknownTopicID) || e.Topic == "":
+	case differ(e.fetchedID, e.assignedID):
 		r.recreated(e.Topic)
+	default:
+		r.suspectDeletion(e)
 	}
 }
 
