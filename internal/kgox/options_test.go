@@ -110,6 +110,7 @@ func options() map[string]option {
 		"SessionTimeout":         is(kgo.SessionTimeout(d), "time.Duration", d),
 		"ShareGroup":             is(kgo.ShareGroup("s"), "string", "s"),
 		"TransactionTimeout":     is(kgo.TransactionTimeout(d), "time.Duration", d),
+		"RecordDeliveryTimeout":  is(kgo.RecordDeliveryTimeout(d), "time.Duration", d),
 		"TransactionalID":        is(kgo.TransactionalID("t"), "string", "t"),
 		"WithCompressor":         is[kgo.Compressor](kgo.WithCompressor(marker{}), "kgo.Compressor", marker{}),
 		"WithContext":            is(kgo.WithContext(ctx), "context.Context", ctx),
@@ -126,6 +127,7 @@ func options() map[string]option {
 		"AutoCommitCallback":                 {opt: kgo.AutoCommitCallback(nil)},
 		"AutoCommitInterval":                 {opt: kgo.AutoCommitInterval(d)},
 		"AutoCommitMarks":                    {opt: kgo.AutoCommitMarks()},
+		"BalanceRacks":                       {opt: kgo.BalanceRacks()},
 		"BlockRebalanceOnPoll":               {opt: kgo.BlockRebalanceOnPoll()},
 		"ConsumePartitions":                  {opt: kgo.ConsumePartitions(nil)},
 		"ConsumeTopics":                      {opt: kgo.ConsumeTopics("t")},
@@ -139,7 +141,6 @@ func options() map[string]option {
 		"ProduceRequestTimeout":              {opt: kgo.ProduceRequestTimeout(d)},
 		"ProducerOnDataLossDetected":         {opt: kgo.ProducerOnDataLossDetected(nil)},
 		"RackAwarePartitioning":              {opt: kgo.RackAwarePartitioning()},
-		"RecordDeliveryTimeout":              {opt: kgo.RecordDeliveryTimeout(d)},
 		"RecordPartitioner":                  {opt: kgo.RecordPartitioner(nil)},
 		"RecordRetries":                      {opt: kgo.RecordRetries(1)},
 	}

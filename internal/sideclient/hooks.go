@@ -10,10 +10,17 @@ import (
 	"github.com/groupkit/groupkit/internal/kgox"
 )
 
+// An UnsharedHook follows the state of its own client, so ProduceHooks omits it.
+type UnsharedHook interface{ Unshared() }
+
 // ProduceHooks returns an option that forwards to the client's produce hooks. Other hooks are
 // omitted, because plugins register and unregister metrics when a client opens and closes.
 func ProduceHooks(client *kgo.Client) kgo.Opt {
-	hooks := kgox.Value[[]kgo.Hook](client, kgo.WithHooks)
+	hooks := slices.Clone(kgox.Value[[]kgo.Hook](client, kgo.WithHooks))
+	hooks = slices.DeleteFunc(hooks, func(hook kgo.Hook) bool {
+		_, unshared := hook.(UnsharedHook)
+		return unshared
+	})
 	return kgo.WithHooks(&produceHooks{
 		buffered:    implementing[kgo.HookProduceRecordBuffered](hooks),
 		partitioned: implementing[kgo.HookProduceRecordPartitioned](hooks),

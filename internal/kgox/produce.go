@@ -1,0 +1,38 @@
+package kgox
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// TopicError returns the error that the client's last metadata had for a whole topic that it produces to or
+// consumes, or nil. It sends no request.
+func TopicError(client *kgo.Client, topic string) error {
+	_, _, err := client.PartitionLeader(topic, math.MaxInt32) // an existing partition would return its own error
+	return err
+}
+
+// IsPurged reports whether a record failed because its topic was purged. kgo does not export that error.
+func IsPurged(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "topic purged while buffered")
+}
+
+// ErrOldTimestamp explains a kgo.ErrRecordTimeout that no broker has caused.
+var ErrOldTimestamp = errors.New("the record's Timestamp is older than kgo.RecordDeliveryTimeout, which franz-go 1.22.4 counts from that timestamp; " +
+	"leave Timestamp unset, remove the option, or use franz-go 1.22.5 or later")
+
+// ExplainRecordTimeout adds ErrOldTimestamp to the error of a record that had already timed out when it was produced.
+func ExplainRecordTimeout(client *kgo.Client, r *kgo.Record, produced time.Time, err error) error {
+	if !errors.Is(err, kgo.ErrRecordTimeout) || r.Timestamp.IsZero() {
+		return err
+	}
+	if produced.Sub(r.Timestamp) < Value[time.Duration](client, kgo.RecordDeliveryTimeout) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", err, ErrOldTimestamp)
+}
