@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"time"
 
@@ -16,41 +17,80 @@ import (
 	"github.com/groupkit/groupkit/member/internal/faults"
 )
 
-const missingTopicInterval = 5 * time.Second
+const (
+	missingTopicInterval = 5 * time.Second
+	maxNamedTopics       = 5
+)
 
-// reportMissingTopics reports subscribed topics that do not exist. If any other does, kgo silently joins without them.
+// reportMissingTopics reports subscribed topics whose partitions kgo cannot load. If it can load any other topic, it
+// silently joins without them.
 func (s *Session) reportMissingTopics(ctx context.Context) {
 	if kgox.Value[bool](s.client, kgo.ConsumeRegex) {
 		return
 	}
-	var reported []string
+	var previous, reported map[string]error
 	for xtime.Sleep(ctx, missingTopicInterval) {
-		missing := s.missingTopics()
-		if slices.Equal(missing, reported) {
+		current := s.missingTopics()
+		lasting := maps.Clone(current)
+		maps.DeleteFunc(lasting, func(topic string, cause error) bool { return mayPassSoon(cause) && previous[topic] == nil })
+		previous = current
+		if maps.EqualFunc(lasting, reported, errors.Is) {
 			continue
 		}
-		var all error
-		for _, topic := range missing {
-			err := fmt.Errorf("topic %q does not exist; correct its name, or create it and wait for up to kgo.MetadataMaxAge: %w", topic, kerr.UnknownTopicOrPartition)
-			all = faults.Append(all, err)
-			if !slices.Contains(reported, topic) {
+		var errs []error
+		for _, topic := range slices.Sorted(maps.Keys(lasting)) {
+			err := explainMissingTopic(topic, lasting[topic])
+			errs = append(errs, err)
+			if reported[topic] == nil {
 				s.cfg.Events.Warn("a subscribed topic is not being consumed", slog.String("topic", topic), slog.Any("err", err))
 			}
 		}
+		var all error
+		for _, err := range limitTopicErrors(errs) {
+			all = faults.Append(all, err)
+		}
 		s.cfg.Events.Faults().Set(faults.MissingTopics, all)
-		reported = missing
+		reported = lasting
 	}
 }
 
-// missingTopics reads kgo's cached metadata, so it sends no request.
-func (s *Session) missingTopics() (missing []string) {
+// missingTopics returns each topic's error. It reads kgo's cached metadata, so it sends no request.
+func (s *Session) missingTopics() map[string]error {
+	missing := make(map[string]error)
 	for _, topic := range s.client.GetConsumeTopics() {
-		leader, _, err := s.client.PartitionLeader(topic, 0)
-		isUnknown := leader < 0 && errors.Is(err, kerr.UnknownTopicOrPartition)
-		if isUnknown && !s.cfg.IsAuxiliary(topic) {
-			missing = append(missing, topic)
+		err := kgox.TopicError(s.client, topic)
+		leader, _, _ := s.client.PartitionLeader(topic, 0)
+		isLoaded := leader >= 0 // its fetches report errors, and notice sooner that they have ended
+		if err != nil && !isLoaded && !s.cfg.IsAuxiliary(topic) {
+			missing[topic] = err
 		}
 	}
-	slices.Sort(missing)
 	return missing
+}
+
+// mayPassSoon reports whether a topic's error is usual while the topic is being created.
+func mayPassSoon(cause error) bool {
+	return kerr.IsRetriable(cause) && !errors.Is(cause, kerr.UnknownTopicOrPartition)
+}
+
+func explainMissingTopic(topic string, cause error) error {
+	problem := "cannot be consumed; check the brokers' logs"
+	switch {
+	case errors.Is(cause, kerr.UnknownTopicOrPartition):
+		problem = "does not exist; correct its name, or create it and wait for up to kgo.MetadataMaxAge"
+	case errors.Is(cause, kerr.InvalidTopicException):
+		problem = "has an invalid name; use only ASCII letters, digits, '.', '_' and '-'"
+	case errors.Is(cause, kerr.TopicAuthorizationFailed):
+		problem = "cannot be described; grant the principal READ on it, and wait for up to kgo.MetadataMaxAge"
+	}
+	return fmt.Errorf("topic %q %s: %w", topic, problem, cause)
+}
+
+// limitTopicErrors keeps the errors of the first topics, and replaces the others with their count.
+func limitTopicErrors(errs []error) []error {
+	if len(errs) <= maxNamedTopics {
+		return errs
+	}
+	rest := fmt.Errorf("%d more of the subscribed topics cannot be consumed", len(errs)-maxNamedTopics)
+	return append(slices.Clone(errs[:maxNamedTopics]), rest)
 }

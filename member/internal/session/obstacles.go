@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -116,5 +117,6 @@ func (s *Session) CheckTopics(ctx context.Context, topics ...string) error {
 			errs = append(errs, fmt.Errorf("topic %q cannot be consumed: %w", name, err))
 		}
 	}
-	return errors.Join(errs...)
+	slices.SortFunc(errs, func(a, b error) int { return cmp.Compare(a.Error(), b.Error()) }) // brokers list topics in any order
+	return errors.Join(limitTopicErrors(errs)...)
 }
