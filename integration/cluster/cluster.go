@@ -15,6 +15,7 @@ import (
 	"github.com/moby/moby/client"
 
 	"github.com/groupkit/groupkit/integration/image"
+	"github.com/groupkit/groupkit/integration/internal/mirror"
 )
 
 // Cluster is a running Kafka cluster. Its methods are safe for concurrent use. If two change the
@@ -107,7 +108,7 @@ func (c *Cluster) start(ctx context.Context, config *config, ref string, labels 
 		return err
 	}
 	spec := nodeSpec{
-		cluster: c.name, image: ref, clusterID: kafkaClusterID(),
+		cluster: c.name, image: mirror.Configured().ForRun(ref), clusterID: kafkaClusterID(),
 		subnet: subnet, labels: labels, config: config,
 	}
 	c.spec = spec

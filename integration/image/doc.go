@@ -7,6 +7,9 @@
 //  3. the wanted image, pulled;
 //  4. groupkit/kafka:VERSION, newly built.
 //
+// As in testcontainers, TESTCONTAINERS_HUB_IMAGE_NAME_PREFIX goes before each name that has no
+// registry, and a pull uses the login from Docker's configuration or DOCKER_AUTH_CONFIG.
+//
 // # The built image
 //
 // It needs no base image or registry. Kafka's jars come from Maven Central, the Java runtime from

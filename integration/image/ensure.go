@@ -10,7 +10,11 @@ import (
 	"time"
 
 	"github.com/containerd/errdefs"
+	"github.com/moby/moby/api/pkg/authconfig"
 	"github.com/moby/moby/client"
+	"github.com/testcontainers/testcontainers-go"
+
+	"github.com/groupkit/groupkit/integration/internal/mirror"
 )
 
 // Engine is the part of the Docker client that Ensure uses.
@@ -65,15 +69,17 @@ func ensure(ctx context.Context, engine Engine, version string, logf func(string
 	if logf == nil {
 		logf = func(string, ...any) {}
 	}
-	wanted := Wanted(version)
+	prefix := mirror.Configured()
+	requested := Wanted(version)
+	wanted := prefix.Apply(requested)
 	if _, err := engine.ImageInspect(ctx, wanted); err == nil {
 		return wanted, nil
 	} else if !errdefs.IsNotFound(err) {
 		return "", fmt.Errorf("inspect image %s on the Docker engine: %w", wanted, err)
 	}
 
-	version, buildable := strings.CutPrefix(wanted, "apache/kafka:")
-	built := "groupkit/kafka:" + version
+	version, buildable := strings.CutPrefix(requested, "apache/kafka:")
+	built := prefix.Apply("groupkit/kafka:" + version) // testcontainers looks for it under that name
 	hash := recipeHash(version)
 	outdated := ""
 	if buildable {
@@ -113,6 +119,7 @@ func ensure(ctx context.Context, engine Engine, version string, logf func(string
 
 // pull downloads the image, and fails if the registry does not respond.
 func pull(ctx context.Context, engine Engine, ref string) error {
+	options := client.ImagePullOptions{RegistryAuth: login(ctx, ref)}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	silent := time.AfterFunc(firstResponse, func() { cancel(fmt.Errorf("no response from the registry within %v", firstResponse)) })
@@ -120,7 +127,7 @@ func pull(ctx context.Context, engine Engine, ref string) error {
 	slow := time.AfterFunc(pullTimeout, func() { cancel(fmt.Errorf("not finished within %v", pullTimeout)) })
 	defer slow.Stop()
 
-	response, err := engine.ImagePull(ctx, ref, client.ImagePullOptions{})
+	response, err := engine.ImagePull(ctx, ref, options)
 	if err != nil {
 		return pullError(ctx, err)
 	}
@@ -137,6 +144,17 @@ func pull(ctx context.Context, engine Engine, ref string) error {
 	return pullError(ctx, nil)
 }
 
+// login returns the user's encoded credentials for the registry of ref, or "" for an anonymous pull.
+func login(ctx context.Context, ref string) (encoded string) {
+	defer func() { _ = recover() }() // testcontainers panics if it finds no engine, although the caller has one
+	_, credentials, err := testcontainers.DockerImageAuth(ctx, ref)
+	if err != nil {
+		return ""
+	}
+	encoded, _ = authconfig.Encode(credentials) // strings always encode
+	return encoded
+}
+
 // pullError prefers the cause of a cancellation to the resulting error.
 func pullError(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); cause != nil {
@@ -147,10 +165,11 @@ func pullError(ctx context.Context, err error) error {
 
 // importImage imports a root file system as a single-layer image.
 func importImage(ctx context.Context, engine Engine, rootfs io.Reader, ref string) error {
-	repository, tag, ok := strings.Cut(ref, ":")
-	if !ok {
+	colon := strings.LastIndex(ref, ":") // a registry may have a port
+	if colon < 0 {
 		return errors.New("image reference without a tag: " + ref)
 	}
+	repository, tag := ref[:colon], ref[colon+1:]
 	result, err := engine.ImageImport(ctx,
 		client.ImageImportSource{Source: rootfs, SourceName: "-"},
 		repository, client.ImageImportOptions{Tag: tag, Changes: imageChanges, Message: "Kafka for groupkit's tests"})
