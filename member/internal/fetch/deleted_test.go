@@ -36,6 +36,7 @@ func TestDeletionNeedsConfirmation(t *testing.T) {
 				}
 				got := false
 				f.cfg.Channel = channel.For(cluster.NewClient(t), kgox.Settings{Session: time.Minute})
+				f.cfg.ConfirmDeletion = true
 				f.cfg.Recreated = func(string) bool {
 					got = true
 					return false

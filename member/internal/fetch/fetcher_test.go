@@ -4,7 +4,6 @@ import (
 	"log/slog"
 	"slices"
 	"testing"
-	"testing/synctest"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -109,14 +108,10 @@ func TestRecreatedTopicIsReportedOncePerPoller(t *testing.T) {
 		}
 		p.err = kerr.UnknownTopicID
 		for n := range 2 {
-			halted := make(chan struct{})
-			poller := f.NewPoller(t.Context(), halted)
+			poller := f.NewPoller(t.Context(), nil)
 			for _, e := range f.dispatch(slices.Concat(oneRecord(), oneRecord())).failures {
 				poller.recovery.fetchFailed(e)
 			}
-			synctest.Wait()
-			close(halted)
-			poller.Wait()
 			if reports != n+1 || p.queued != 0 {
 				t.Errorf("got %d reports in total and %d records, want %d and 0", reports, p.queued, n+1)
 			}

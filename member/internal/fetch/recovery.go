@@ -52,10 +52,13 @@ func (r *recovery) fetchFailed(e failure) {
 	if group, ok := errors.AsType[*kgo.ErrGroupSession](e.Err); ok && f.cfg.Session.HasReported(group.Err) {
 		return
 	}
+	isUnknownID := errors.Is(e.Err, kerr.UnknownTopicID) && e.Topic != ""
+	needsConfirmation := f.cfg.ConfirmDeletion && !differ(e.fetchedID, e.assignedID)
+	deleted := isUnknownID && !needsConfirmation
 	report := true
 	if !isDataLoss(e.Err) { // from which kgo recovers
 		e.Attempt, report = f.errors.Add(kgox.TP(e.Topic, e.Partition), e.Err)
-		if e.Attempt == 1 && e.Partition >= 0 {
+		if e.Attempt == 1 && e.Partition >= 0 && !deleted {
 			r.startRevive(e.Topic)
 		}
 	}
@@ -63,10 +66,9 @@ func (r *recovery) fetchFailed(e failure) {
 		f.cfg.Events.Emit(e.Event)
 	}
 	switch {
-	case !errors.Is(e.Err, kerr.UnknownTopicID) || e.Topic == "":
-	case differ(e.fetchedID, e.assignedID):
+	case deleted:
 		r.recreated(e.Topic)
-	default:
+	case isUnknownID:
 		r.suspectDeletion(e)
 	}
 }
