@@ -102,9 +102,13 @@ func (c *changingCluster) must(err error) {
 }
 
 func (c *changingCluster) config() member.Config {
+	// After a recreation, kgo may repeat a fetch without a pause. Without latency, that would stop the virtual clock.
+	link := c.NewLink(c.t)
+	link.SetLatency(10*time.Millisecond, 0)
 	cfg := member.Config{
 		Group: "g", Topics: []string{"in"}, DeadLetterTopic: "dead", Attempts: 1,
-		Client:    c.Client(kgo.SeedBrokers(c.ListenAddrs()[2]), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(2*time.Second)),
+		Client: c.Client(kgo.SeedBrokers(c.ListenAddrs()[2]), kgo.Dialer(link.Dial),
+			kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(2*time.Second)),
 		OnFailure: func(context.Context, member.Failure) member.Decision { return member.DeadLetter },
 	}
 	cfg.Logger = slog.New(slog.NewTextHandler(c.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
