@@ -84,6 +84,8 @@ type Balanced struct {
 	// limit. Partitions move off the most loaded members first, and later
 	// rebalances make the remaining moves; see [Plan.Postponed]. The limit does not
 	// apply to moves that a constraint requires, such as [Member.MaxPartitions].
+	// With unequal weights, an exchange of more than MaxMoves partitions can stay
+	// postponed.
 	MaxMoves int
 
 	// IgnoreTopics balances only each member's total load. By default, Balanced

@@ -27,8 +27,8 @@ import "slices"
 // draining or no longer subscribes to the topic. Nor does it apply to an
 // invalid plan (see [Validate]) or to the plan of a [Partial] assignor.
 //
-// With [Balanced], use [Balanced.MaxMoves] instead. Unlike LimitMoves, it never
-// postpones a move that a pin, a rule or a cap requires.
+// With [Balanced], use [Balanced.MaxMoves] instead, unless you also want to
+// postpone the moves that a pin, a rule or a cap requires.
 func LimitMoves(a Assignor, most int) Assignor {
 	if IsPartial(a) {
 		return a

@@ -35,7 +35,8 @@ type Plan struct {
 	//
 	// If it is positive, the leader of package member triggers another rebalance
 	// one ReplanInterval after this plan's moves and warm-ups have ended. It stops
-	// when a plan moves nothing, or when three in a row reach no lower number.
+	// when a plan moves nothing, or when three in a row reach no lower number. With
+	// weights, that count restarts after the best balanced plan so far.
 	// AutoBalance and ReplanOnLoad continue their own rebalances at their own pace,
 	// and member.Balancer cannot trigger any.
 	//

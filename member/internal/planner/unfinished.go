@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/member/internal/events"
 )
 
@@ -50,10 +51,12 @@ func (p *Planner) Follow() { p.retries = retryBackoff{} }
 
 // A convergence tracks a series of plans that postpone moves. The zero value means that none are postponed.
 type convergence struct {
-	fewest  int  // the lowest Plan.Postponed of the series
+	fewest  int  // the lowest Plan.Postponed since the plan with the lowest imbalance
 	futile  int  // plans since that one
 	split   bool // Plan.Split of the latest plan
 	forLoad bool // a load policy began the series, and decides whether more moves are worthwhile
+
+	imbalance float64 // the lowest weightedImbalance of the series
 }
 
 func (c convergence) continues() bool {
@@ -71,7 +74,7 @@ func (r *Rebalance) converge(previous *Rebalance) convergence {
 	if postponed <= 0 || r.target.Assignment.Equal(r.group.Ownership()) {
 		return convergence{} // the next plan would move nothing
 	}
-	next := convergence{fewest: postponed, split: r.target.Split}
+	next := convergence{fewest: postponed, split: r.target.Split, imbalance: weightedImbalance(r.group, r.target.Assignment)}
 	if previous == nil || r.hasNewInput() {
 		return next
 	}
@@ -82,11 +85,46 @@ func (r *Rebalance) converge(previous *Rebalance) convergence {
 	}
 	next.forLoad = series.forLoad
 	sameGoal := r.unweighted == previous.unweighted // weights change how many moves are needed
-	if sameGoal && series.fewest > 0 && postponed >= series.fewest {
+	if !sameGoal || series.fewest == 0 {
+		return next
+	}
+	// A plan can improve the balance and yet postpone more: several light moves may replace a heavy one.
+	if next.imbalance < series.imbalance {
+		return next
+	}
+	next.imbalance = series.imbalance
+	if postponed >= series.fewest {
 		next.fewest = series.fewest
 		next.futile = series.futile + 1
 	}
 	return next
+}
+
+// weightedImbalance sums the members' squared shares of the total weight, each divided by its capacity. The sum
+// is lowest for equal loads, and does not depend on the scale of the weights. It is 0 for a group without weights.
+func weightedImbalance(g assign.Group, a assign.Assignment) float64 {
+	if !slices.ContainsFunc(g.Topics, func(t assign.Topic) bool { return len(t.Weights) > 0 }) {
+		return 0
+	}
+	weights := make(map[string][]float64, len(g.Topics))
+	for _, t := range g.Topics {
+		weights[t.Name] = t.EffectiveWeights()
+	}
+	var total, squares float64
+	for _, m := range g.Members {
+		weight := 0.0
+		for _, tp := range a[m.ID] {
+			for _, p := range tp.Partitions {
+				weight += weights[tp.Topic][p]
+			}
+		}
+		total += weight
+		squares += weight * weight / m.EffectiveCapacity()
+	}
+	if total == 0 {
+		return 0
+	}
+	return squares / (total * total)
 }
 
 // hasNewInput reports whether the group has changed since the previous rebalance, or the user called Replan.

@@ -111,6 +111,26 @@ func TestPostponedMovesStopIfTheyBringTheGroupNoCloser(t *testing.T) {
 	}
 }
 
+func TestPostponedMovesContinueWhileTheWeightedBalanceImproves(t *testing.T) {
+	scale := 1.0
+	l := newLeader(t, Config{Weights: func(context.Context, []assign.Topic) (map[string][]float64, error) {
+		scale /= 2 // a shrinking lag is no progress by itself
+		return map[string][]float64{"t": append(slices.Repeat([]float64{scale}, 11), 3*scale)}, nil
+	}})
+	l.protocol = cooperative(assign.New("one-more", func(g assign.Group) (assign.Plan, error) {
+		plan := assign.Keep(g)
+		plan.Move("t", plan.Assignment["me"][0].Partitions[0], "you")
+		plan.Postponed = 1
+		return plan, nil
+	}))
+	owned := l.step(owners{"me": {0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11}})
+	for l.adopted.convergence.continues() {
+		owned = l.step(owned)
+	}
+	const evenShare = 7
+	wantShare(t, owned, "you", evenShare+maxFutileSteps)
+}
+
 func TestPostponedMovesStopIfAPlanMovesNothing(t *testing.T) {
 	l := newLeader(t, Config{OnPlan: func(_ context.Context, p Proposal) (assign.Plan, error) {
 		p.Proposed.Assignment = p.Problem.Ownership()
