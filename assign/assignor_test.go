@@ -46,6 +46,11 @@ func TestAnAssignorMayModifyItsGroupAndPlan(t *testing.T) {
 			}
 			want := toJSON(plan)
 			scrambletest.Scramble(r, &plan) // the plan of a built-in assignor is not copied
+			if c.name == "LimitMoves" && inner.Name() == "gold" {
+				// A wrapper hides the rule by which LimitMoves orders the moves.
+				careful := assign.New("careful", inner.Assign)
+				want = toJSON(mustAssign(t, assign.LimitMoves(careful, 2), g))
+			}
 			for _, a := range []assign.Assignor{assign.New("careless", careless), overriding{assign: careless}} {
 				plan, err := c.call(g, a)
 				scrambletest.Scramble(r, &kept)

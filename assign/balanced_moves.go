@@ -16,6 +16,9 @@ func (p *problem) limitMoves(limit int, uniform, force bool) {
 	for limit > 0 {
 		chosen := l.reunion()
 		if chosen == nil {
+			chosen = l.heaviestRuled()
+		}
+		if chosen == nil {
 			chosen = l.best(limit)
 		}
 		if chosen == nil {
@@ -161,6 +164,31 @@ func (l *moveLimit) reunion() []move {
 		}
 	}
 	return nil
+}
+
+// heaviestRuled returns the heaviest move that a rule requires, or nil. Balanced places partitions in that order
+// too. If light partitions moved first, later plans would move them again to make room.
+func (l *moveLimit) heaviestRuled() (chosen []move) {
+	if l.p.ruled == nil {
+		return nil
+	}
+	precedes := func(a, b move) bool {
+		if a.weight != b.weight {
+			return a.weight > b.weight
+		}
+		return l.loadOf(a.to, 0) < l.loadOf(b.to, 0)
+	}
+	for _, list := range l.from {
+		for _, mv := range list {
+			if !l.p.ruled[mv.lane][mv.unit] {
+				continue
+			}
+			if chosen == nil || precedes(mv, chosen[0]) {
+				chosen = []move{mv}
+			}
+		}
+	}
+	return chosen
 }
 
 // first returns any move of at most limit partitions that fits the receiver's caps, or nil.

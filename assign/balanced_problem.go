@@ -32,6 +32,7 @@ type problem struct {
 	unmet        []Unmet
 	postponed    int          // see Plan.Postponed
 	split        splitNumbers // nil except in LimitMoves
+	ruled        [][]bool     // topic → partition → a rule requires its move; nil except in LimitMoves
 	leavesSplit  bool         // see Plan.Split
 
 	claimed       bool // at least one unit has an owner

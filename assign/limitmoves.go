@@ -28,7 +28,8 @@ import "slices"
 // invalid plan (see [Validate]) or to the plan of a [Partial] assignor.
 //
 // With [Balanced], use [Balanced.MaxMoves] instead, unless you also want to
-// postpone the moves that a pin, a rule or a cap requires.
+// postpone the moves that a pin, a rule or a cap requires. If a is the result of
+// [Prefer], the moves that its rule requires come first.
 func LimitMoves(a Assignor, most int) Assignor {
 	if IsPartial(a) {
 		return a
@@ -49,6 +50,7 @@ func LimitMoves(a Assignor, most int) Assignor {
 		}
 		p.dropRefusedMoves()
 		p.split = p.findSplitNumbers()
+		p.ruled = p.findRuledMoves(ruleOf(a))
 		p.limitMoves(max(most, 1), p.uniform(), true)
 		p.unmet = nil
 		limited := p.plan()

@@ -26,7 +26,7 @@ type Candidate struct {
 // set. A nil rule accepts every member.
 //
 // The rule ranks below subscriptions, draining, co-partitioning, pins and
-// refusals: it sees only the members that they allow. It ranks above caps,
+// refusals: it chooses among the members they allow. It ranks above caps,
 // balance and MaxMoves; use [LimitMoves] to pace the moves that it requires. If
 // it conflicts for co-partitioned topics, the alphabetically first topic wins.
 //
@@ -70,6 +70,35 @@ func (p *problem) applyRule(b *Balanced) {
 			}
 		}
 	}
+}
+
+// ruleOf returns the rule of a result of Prefer, or nil.
+func ruleOf(a Assignor) func(Candidate) bool {
+	switch b := a.(type) {
+	case Balanced:
+		return b.rule
+	case *Balanced:
+		return b.rule
+	}
+	return nil
+}
+
+// findRuledMoves marks the partitions that leave an owner that the rule rejects. Each lane must be one topic.
+func (p *problem) findRuledMoves(rule func(Candidate) bool) [][]bool {
+	if rule == nil {
+		return nil
+	}
+	shown := p.shownToRule()
+	ruled := make([][]bool, len(p.owner))
+	for t, owners := range p.owner {
+		ruled[t] = make([]bool, len(owners))
+		for n, owner := range owners {
+			if owner != unassigned && owner != p.placed[t][n] {
+				ruled[t][n] = !rule(Candidate{Topic: shown.Topics[t], Partition: int32(n), Member: shown.Members[owner]})
+			}
+		}
+	}
+	return ruled
 }
 
 // shownToRule returns a copy of the group in the order of the index, with topics as Candidate describes them.

@@ -108,6 +108,26 @@ func TestPreferMovesFewPartitionsInADeploy(t *testing.T) {
 	}
 }
 
+func TestPreferWithLimitMovesMakesTheRequiredMovesFirst(t *testing.T) {
+	topics := []string{"t"}
+	g := assign.Group{
+		Members: []assign.Member{
+			{ID: "blue", Topics: topics, Owned: []assign.TopicPartitions{{Topic: "t", Partitions: []int32{0, 1, 2}}}},
+			{ID: "green-1", Topics: topics, Owned: []assign.TopicPartitions{{Topic: "t", Partitions: []int32{3, 4, 5}}}},
+			{ID: "green-2", Topics: topics},
+		},
+		Topics: []assign.Topic{{Name: "t", Partitions: 6, Weights: []float64{1, 3, 2, 9, 9, 9}}},
+	}
+	green := assign.Prefer("green", func(c assign.Candidate) bool { return c.Member.ID != "blue" })
+	for _, want := range []string{"[{t [0 2]}]", "[{t [0]}]", "[]"} {
+		plan := mustAssign(t, assign.LimitMoves(green, 1), g)
+		if got := fmt.Sprint(plan.Assignment["blue"]); got != want {
+			t.Fatalf("got %s for blue, want %s", got, want)
+		}
+		g = owning(g, plan)
+	}
+}
+
 func TestRetryTopicsFollowTheirSource(t *testing.T) {
 	g := twoMembers(assign.Topic{Name: "orders", Partitions: 2}, assign.Topic{Name: "retry", Partitions: 2, Source: "orders"})
 	g.Members[0].Instance = "a"
