@@ -15,9 +15,11 @@ import (
 // ElectionConfig configures an [Election]. Only Client is required.
 type ElectionConfig struct {
 	// Client holds the options for the kgo client that Elect creates:
-	// kgo.SeedBrokers, TLS and SASL. Consumer options are rejected. An election
-	// needs its own client because a pending JoinGroup blocks all other
-	// requests to the same coordinator.
+	// kgo.SeedBrokers, TLS and SASL. Options that consume, and kgo.InstanceID, are
+	// rejected. kgo.SessionTimeout, kgo.RebalanceTimeout and kgo.HeartbeatInterval
+	// are ignored with a warning; use the fields below. An election needs its own
+	// client because a pending JoinGroup blocks all other requests to the same
+	// coordinator.
 	Client []kgo.Opt
 
 	// Lead, if set, runs while this process is the leader, like

@@ -56,6 +56,8 @@ type Election struct {
 	wake    chan struct{}  // capacity 1: a rejoin may be needed
 	workers sync.WaitGroup // the goroutines of memberships and terms
 
+	emitting xsync.Mutex // keeps the phase from changing while emit acts on it
+
 	mu         sync.Mutex
 	me         ballot.Candidate
 	sent       memberbytes.Candidacy // in the last JoinGroup
@@ -99,6 +101,7 @@ func Start(cfg Config) (*Election, error) {
 	}
 	e.ctx, e.cancel = context.WithCancelCause(context.Background())
 	cfg.Events.Attach(cfg.Settings, e.identity)
+	warnOfIgnoredOptions(cfg)
 	go e.run()
 	return e, nil
 }
@@ -123,15 +126,40 @@ func checkClient(client *kgo.Client) error {
 	return nil
 }
 
+// warnOfIgnoredOptions warns of kgo's group timeouts, which the election's own requests do not use.
+func warnOfIgnoredOptions(cfg Config) {
+	for _, name := range []string{"SessionTimeout", "RebalanceTimeout", "HeartbeatInterval"} {
+		if kgox.Find(cfg.Client, name) != nil {
+			cfg.Events.Warn(fmt.Sprintf("an election ignores kgo.%s; set ElectionConfig.%[1]s instead", name))
+		}
+	}
+}
+
 func (e *Election) identity() (member string, generation int32) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.me.ID, e.generation
 }
 
+// emit emits an event. A lease can expire within a rebalance that still succeeds, so the process may be fenced at
+// any step of it. emit then repeats the earlier steps, without which the state would stay fenced.
 func (e *Election) emit(event events.Event) {
-	event.Protocol = memberbytes.ElectionProtocol
-	e.cfg.Events.Emit(event)
+	e.emitting.Lock()
+	defer e.emitting.Unlock()
+	var steps []events.Event
+	if e.cfg.Events.Phase() == events.StateFenced {
+		const reason = "the rebalance continues after the lease has ended"
+		switch event.Kind {
+		case events.Syncing, events.Elected:
+			steps = []events.Event{{Kind: events.Joining, Reason: reason}}
+		case events.Assigned:
+			steps = []events.Event{{Kind: events.Joining, Reason: reason}, {Kind: events.Syncing, Reason: reason}}
+		}
+	}
+	for _, step := range append(steps, event) {
+		step.Protocol = memberbytes.ElectionProtocol
+		e.cfg.Events.Emit(step)
+	}
 }
 
 // Leader returns the known leader, and a channel that is closed when that may have changed.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -228,5 +229,17 @@ func TestStartRejectsAClientThatConsumesOrIsStatic(t *testing.T) {
 				t.Errorf("Start returned %v, want an error containing %q", err, want)
 			}
 		})
+	}
+}
+
+func TestIgnoredOptionsAreNamedWithTheirReplacement(t *testing.T) {
+	var log strings.Builder
+	warnOfIgnoredOptions(Config{
+		Client: []kgo.Opt{kgo.ClientID("a"), kgo.SessionTimeout(time.Minute)},
+		Events: events.New(events.Config{Logger: slog.New(slog.NewTextHandler(&log, nil))}),
+	})
+	const want = "kgo.SessionTimeout; set ElectionConfig.SessionTimeout"
+	if got := log.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, want) {
+		t.Errorf("got the log %q, want one line with %q", got, want)
 	}
 }

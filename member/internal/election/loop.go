@@ -117,7 +117,6 @@ func (e *Election) leave() {
 	if e.term != nil {
 		e.me.Release(e.term.Token())
 	}
-	id, m := e.me.ID, e.membership
 	announce := e.cfg.TakeoverDelay > 0 && e.me.WonLast()
 	e.mu.Unlock()
 
@@ -128,6 +127,9 @@ func (e *Election) leave() {
 	if announce && e.rebalance(ctx) == nil {
 		xtime.Sleep(ctx, e.cfg.Settings.Heartbeat)
 	}
+	e.mu.Lock()
+	id, m := e.me.ID, e.membership // that rebalance may have replaced both
+	e.mu.Unlock()
 	if id != "" {
 		_ = request.Leave(ctx, e.channel, id, new("the election was closed")) // otherwise the session expires
 	}

@@ -22,6 +22,7 @@ type membership struct {
 	lease  *lease.Lease
 	ctx    context.Context // canceled when the membership ends
 	cancel context.CancelCauseFunc
+	ended  chan struct{} // closed after the Lost event, if there is one
 }
 
 // err returns why the membership has ended, or nil.
@@ -38,7 +39,7 @@ func (e *Election) renewMembershipLocked(id string, sent time.Time) *membership 
 		m.lease.Renew(sent, nil)
 		return m
 	}
-	m := &membership{id: id, lease: lease.New(e.cfg.Settings, sent)}
+	m := &membership{id: id, lease: lease.New(e.cfg.Settings, sent), ended: make(chan struct{})}
 	m.ctx, m.cancel = context.WithCancelCause(context.Background())
 	e.workers.Go(func() { e.keep(m) })
 	e.membership = m
@@ -48,6 +49,7 @@ func (e *Election) renewMembershipLocked(id string, sent time.Time) *membership 
 // keep sends heartbeats until m ends.
 func (e *Election) keep(m *membership) {
 	defer xsync.Signal(e.wake)
+	defer close(m.ended)
 	source := e.heartbeats(m)
 	err := lease.Keep(m.ctx, m.lease, e.cfg.Settings, func(ctx context.Context) (time.Time, error) { return source.Heartbeat(ctx, m.id) })
 	m.cancel(err)

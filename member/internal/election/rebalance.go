@@ -1,6 +1,7 @@
 package election
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -242,6 +243,7 @@ func (e *Election) adopt(sent time.Time, joined *kmsg.JoinGroupResponse, verdict
 	e.joining = false
 	e.syncing = false
 	e.failure = nil
+	previous := e.membership
 	m := e.renewMembershipLocked(joined.MemberID, sent)
 
 	var v memberbytes.Verdict
@@ -259,6 +261,10 @@ func (e *Election) adopt(sent time.Time, joined *kmsg.JoinGroupResponse, verdict
 	term := e.term
 	e.mu.Unlock()
 
+	if previous != nil && previous != m { // its Lost event must precede Assigned
+		previous.cancel(cmp.Or(previous.err(), lease.ErrLost))
+		<-previous.ended
+	}
 	staysLeader := step == ballot.Stay && v.Leader == m.id
 	leads := step == ballot.Begin || staysLeader || step == ballot.Yield
 	e.emit(events.Event{Kind: events.Assigned, LeaderID: v.Leader, Leader: leads})
