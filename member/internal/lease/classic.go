@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -37,7 +38,7 @@ func (c Classic) Heartbeat(ctx context.Context, member string) (sent time.Time, 
 		return c.Route.Renew(ctx, req.(*kmsg.HeartbeatRequest))
 	})
 	missedGeneration := errors.Is(result, kerr.IllegalGeneration) && c.generation() == generation
-	if missedGeneration {
+	if missedGeneration && !c.isRedpanda() {
 		return c.guess(ctx, member, generation+1)
 	}
 	return sent, result
@@ -63,6 +64,12 @@ func (c Classic) guess(ctx context.Context, member string, generation int32) (se
 		return resp.Sent, ErrRebalancing
 	}
 	return resp.Sent, kerr.IllegalGeneration
+}
+
+// isRedpanda reports whether a guess would prove nothing. Until the leader's SyncGroup, Redpanda responds with
+// REBALANCE_IN_PROGRESS but does not renew the session.
+func (c Classic) isRedpanda() bool {
+	return strings.HasPrefix(kgox.ClusterID(c.Route.Channel.Client()), "redpanda.")
 }
 
 func (c Classic) isClassicGroup(ctx context.Context) bool {

@@ -127,11 +127,13 @@ func TestHeartbeatTriesTheGenerationThatTheMemberMissed(t *testing.T) {
 		learnsAfter int32 // the heartbeat after which the member knows that generation
 		want        error
 		wantSent    int32
+		vendor      string // the prefix of the cluster ID
 	}{
 		"up to date":                  {group: 7, wantSent: 1},
 		"in the next rebalance":       {group: 8, code: rebalancing, want: ErrRebalancing, wantSent: 2},
 		"server-side assignment":      {group: 8, code: rebalancing, probe: unknown, want: illegal, wantSent: 2},
 		"unknown group type":          {group: 8, code: rebalancing, probe: kerr.InvalidRequest.Code, want: illegal, wantSent: 2},
+		"Redpanda":                    {group: 8, code: rebalancing, vendor: "redpanda.", want: illegal, wantSent: 1},
 		"stable group":                {group: 8, want: illegal, wantSent: 2},
 		"response before the repeat":  {group: 8, learnsAfter: 1, want: illegal, wantSent: 1},
 		"response during the repeat":  {group: 8, learnsAfter: 2, wantSent: 2},
@@ -142,7 +144,7 @@ func TestHeartbeatTriesTheGenerationThatTheMemberMissed(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
 				var known, sent atomic.Int32
 				known.Store(7)
-				cluster := kafkatest.NewCluster(t, kfake.NumBrokers(1))
+				cluster := kafkatest.NewCluster(t, kfake.NumBrokers(1), kfake.ClusterID(c.vendor+"test"))
 				cluster.ControlKey(int16(kmsg.OffsetFetch), func(request kmsg.Request) (kmsg.Response, error, bool) {
 					resp := request.ResponseKind().(*kmsg.OffsetFetchResponse)
 					resp.Groups = []kmsg.OffsetFetchResponseGroup{{ErrorCode: c.probe}}
@@ -161,8 +163,13 @@ func TestHeartbeatTriesTheGenerationThatTheMemberMissed(t *testing.T) {
 					return resp, nil, true
 				})
 				settings := kgox.Settings{Group: "g", Session: 10 * time.Second}
+				client := cluster.NewClient(t)
+				// Any request that kgo routes to the coordinator, such as JoinGroup, makes it learn the cluster ID.
+				if _, err := client.Request(t.Context(), &kmsg.LeaveGroupRequest{Group: "g"}); err != nil {
+					t.Fatal(err)
+				}
 				source := Classic{
-					Route:     channel.For(cluster.NewClient(t), settings).Coordinator(channel.Urgent),
+					Route:     channel.For(client, settings).Coordinator(channel.Urgent),
 					Settings:  settings,
 					Identity:  func() (string, int32) { return "m", known.Load() },
 					Interpret: func(_ int32, result error) error { return result },
