@@ -68,7 +68,8 @@ type Member struct {
 }
 
 // Client returns the member's kgo client, for producing and for your own
-// requests. Do not use it to poll, commit or pause.
+// requests. Do not use it to poll, commit, pause or leave. After its LeaveGroup,
+// the member neither rejoins nor stops, and reports that in [Health.Err].
 //
 // [Member.Close] closes the client; if anything else closes it, Run returns
 // kgo.ErrClientClosed. Do not use it to join another group: kgo sends all

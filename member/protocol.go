@@ -24,7 +24,7 @@ const (
 	//
 	// With older brokers, the client falls back to the classic protocol with
 	// franz-go's cooperative-sticky assignor. Every member then reports
-	// [StateFollowing], even the group leader.
+	// [StateFollowing], even the group leader, until the group is converted.
 	ConsumerProtocol
 )
 

@@ -153,6 +153,8 @@ func (m *Member) start(ctx context.Context, work consume.Work) (*consume.Run, er
 func (m *Member) handOver(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, m.budget.BeginHandOver(m.cfg.WarmUp))
 	defer cancel()
+	ctx, stop := m.whileInContact(ctx)
+	defer stop()
 	if !m.group.IsEager() { // an eager group revokes all partitions at once anyway
 		m.handover.Drain(ctx, m.session.AwaitsID)
 	}

@@ -11,6 +11,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"net"
 	"runtime"
 	"slices"
 	"sync"
@@ -23,6 +24,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/internal/testutil/leaktest"
 )
@@ -316,4 +318,55 @@ func goroutineID() string {
 	trace := make([]byte, 64)
 	id, _, _ := bytes.Cut(trace[:runtime.Stack(trace, false)], []byte("["))
 	return string(id)
+}
+
+// HasLeftGroup relies on this.
+func TestKgoFlagsAClientThatHasLeft(t *testing.T) {
+	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
+		client := groupClient(t, cluster, kgo.InstanceID("i"))
+		time.Sleep(time.Minute)
+		before := kgox.HasLeftGroup(client)
+		client.LeaveGroup()
+		if after := kgox.HasLeftGroup(client); before || !after {
+			t.Errorf("got %t before LeaveGroup and %t after it, want false and true", before, after)
+		}
+	})
+}
+
+// A vetoingConn fails a number of SyncGroup writes.
+type vetoingConn struct {
+	net.Conn
+	veto *atomic.Int32
+}
+
+func (c vetoingConn) Write(frame []byte) (int, error) {
+	if kmsg.Key(binary.BigEndian.Uint16(frame[4:])) == kmsg.SyncGroup {
+		if c.veto.Add(-1) >= 0 {
+			return 0, errors.New("vetoed")
+		}
+	}
+	return c.Conn.Write(frame)
+}
+
+// GroupRequest.Veto relies on this.
+func TestKgoLosesItsPartitionsIfASyncGroupWriteHasAnUnknownError(t *testing.T) {
+	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
+		var veto atomic.Int32
+		var calls callLog
+		record := func(name string) func(context.Context, *kgo.Client, map[string][]int32) {
+			return func(context.Context, *kgo.Client, map[string][]int32) { calls.add(name) }
+		}
+		dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+			conn, err := cluster.Dial(ctx, network, address)
+			return vetoingConn{conn, &veto}, err
+		}
+		client := groupClient(t, cluster, kgo.Dialer(dial), kgo.OnPartitionsAssigned(record("assigned")), kgo.OnPartitionsLost(record("lost")))
+		time.Sleep(time.Minute)
+		veto.Store(2) // kgo repeats the write once
+		client.ForceRebalance()
+		time.Sleep(time.Minute)
+		if got, want := calls.take(), []string{"assigned", "lost", "assigned"}; !slices.Equal(got, want) {
+			t.Errorf("got the calls %v, want %v", got, want)
+		}
+	})
 }

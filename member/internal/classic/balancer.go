@@ -44,12 +44,11 @@ func (b *balancer) JoinGroupMetadata(topics []string, current map[string][]int32
 
 	g.mu.Lock()
 	g.conversion.joinedWith = owned
-	g.conversion.joinedIn = generation
 	g.sentTraits = g.traits
 	userData := g.traits
 	switch {
 	case b.protocol.Cooperative:
-	case g.events.ServerSide():
+	case g.isServerSide():
 		owned = nil // the broker would wait for the member to revoke them
 	default:
 		owned = g.membership.owned // already revoked, but the leader can give them back
@@ -84,13 +83,6 @@ func (b *balancer) ParseSyncAssignment(data []byte) (map[string][]int32, error) 
 	s := syncResult{Assignment: a, protocol: b.protocol}
 	s.outdated = g.static.finish(b.protocol, a.Partitions, elected)
 	s.leftOver = a.Foreign && a.Leader == "" && g.dropLeftovers(a.Partitions)
-	wasServerSide := g.wasServerSide()
-	mayBeReadmitted := wasServerSide || !elected
-	if g.cfg.Owner != nil && mayBeReadmitted {
-		if err := g.cfg.Owner.CheckSync(wasServerSide); err != nil {
-			return nil, err
-		}
-	}
 	g.synced(s)
 	return a.Partitions, nil
 }
@@ -108,7 +100,6 @@ func (g *Group) joining(topics []string) {
 		g.trigger.restore(r)
 	}
 	g.trigger.cancel()
-	g.conversion.joins++
 	// After a missed SyncGroup, the group may have changed its protocol unnoticed.
 	g.membership.eager = g.membership.eager && g.membership.synced
 	g.membership.synced = false
@@ -145,6 +136,7 @@ func (g *Group) elected(protocol groupmeta.Protocol) *planner.Rebalance {
 	in.ForLoad = g.trigger.byPolicy
 	in.Reasons, in.Recompute = g.trigger.take()
 	g.conversion.probe++ // a group with a leader is classic, whatever a pending probe returns
+	g.events.Membership().SetGroupType(false)
 	g.leading = g.planner.Begin(in)
 	return g.leading
 }

@@ -3,7 +3,6 @@ package classic
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -17,7 +16,6 @@ import (
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
-	"github.com/groupkit/groupkit/member/internal/lease"
 	"github.com/groupkit/groupkit/member/internal/request"
 )
 
@@ -27,8 +25,6 @@ import (
 
 // ErrLeaderless is member.ErrLeaderless.
 var ErrLeaderless = errors.New("the group has no leader: a KIP-848 member joined, so the broker assigns partitions")
-
-var errConverted = fmt.Errorf("%w: the group changed its protocol while the partition was being revoked", lease.ErrLost)
 
 const (
 	// maxProbeWait bounds how long a request of ours delays kgo's group goroutine.
@@ -45,64 +41,11 @@ type conversion struct {
 	unled        bool                     // the group was server-side, and no kgo client has led or triggered a rebalance since
 	otherClients bool                     // it has had a member since then that is not a member.Member
 	joinedWith   []assign.TopicPartitions // the partitions owned at the last JoinGroup
-	joinedIn     int32                    // the generation before that JoinGroup
-	joins        int                      // counts JoinGroup requests, each of which ends a revocation
 	drops        int                      // see maxDrops
-
-	serverSide bool  // a probe has found the group server-side, and no client has assigned since
-	assignedIn int32 // the generation of the last assignment
-
-	// mayReadmit is like serverSide, but a probe also clears it if the group is classic before the member rejoins.
-	mayReadmit bool
 }
 
-func (g *Group) wasServerSide() bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.conversion.mayReadmit
-}
-
-// noteDowngrade tells the owner if s completes a rebalance that began under server-side assignment. The conversion
-// back raises the generation by one, so a larger step shows that the member was already behind.
-func (g *Group) noteDowngrade(s syncResult) {
-	client, _ := g.attached()
-	if g.cfg.Owner == nil || client == nil {
-		return
-	}
-	_, generation := client.GroupMetadata()
-	g.mu.Lock()
-	wasServerSide := g.conversion.serverSide
-	wasBehind := generation > g.conversion.assignedIn+1
-	g.conversion.assignedIn = generation
-	g.mu.Unlock()
-	if !wasServerSide {
-		return
-	}
-
-	isClassic := !s.Foreign || !g.events.ServerSide()
-	if !isClassic && wasBehind { // a Java leader's assignment looks like the broker's
-		isClassic = g.probesAsClassic()
-	}
-	if !isClassic {
-		return
-	}
-	g.mu.Lock()
-	g.conversion.serverSide = false
-	g.conversion.mayReadmit = false
-	g.mu.Unlock()
-	if wasBehind {
-		g.cfg.Owner.Downgraded()
-	}
-}
-
-// probesAsClassic reports whether the coordinator confirms in time that the group is classic.
-func (g *Group) probesAsClassic() bool {
-	_, s := g.attached()
-	ctx, cancel := context.WithTimeout(g.ctx, s.Session/3)
-	defer cancel()
-	_, serverSide, err := request.ProbeGroup(ctx, g.channel.Load().Coordinator(channel.Normal))
-	return err == nil && !serverSide
-}
+// isServerSide reports whether the group is known to use server-side assignment.
+func (g *Group) isServerSide() bool { return g.events.Membership().State().Protocol.ServerSide() }
 
 func (g *Group) noteConversionLocked(s syncResult) {
 	g.conversion.unled = g.conversion.unled && s.Foreign
@@ -112,39 +55,6 @@ func (g *Group) noteConversionLocked(s syncResult) {
 	}
 	g.conversion.drops++
 	g.triggerLocked(g.settings.Heartbeat, "the assignment may be left over from server-side assignment")
-}
-
-// watchRevocationLocked probes the group's type once per heartbeat interval while the member revokes the
-// partitions that s takes from it, and reports them as lost if the type changes.
-//
-// A conversion in either direction keeps what members are assigned, not what they own
-// (ConsumerGroup.fromClassicGroup, ClassicGroup.fromConsumerGroup). The next owner then does not wait.
-func (g *Group) watchRevocationLocked(s syncResult, owned []assign.TopicPartitions) {
-	had := g.conversion.joinedWith
-	join := g.conversion.joins
-	settings := g.settings
-	if g.cfg.Owner == nil || g.client == nil || g.ctx.Err() != nil || !s.protocol.Cooperative || groupmeta.Subset(had, owned) {
-		return
-	}
-	// The first probe after a conversion is still to come. But only a broker revokes without a new generation.
-	_, generation := g.client.GroupMetadata()
-	byBroker := s.Foreign && (generation == g.conversion.joinedIn || g.events.ServerSide())
-	revoking := func() bool {
-		g.mu.Lock()
-		defer g.mu.Unlock()
-		return g.conversion.joins == join
-	}
-	g.background.Go(func() {
-		for xtime.Sleep(g.ctx, settings.Heartbeat) && revoking() {
-			ctx, cancel := context.WithTimeout(g.ctx, settings.Session/3)
-			_, serverSide, err := request.ProbeGroup(ctx, g.channel.Load().Coordinator(channel.Normal))
-			cancel()
-			if err == nil && serverSide != byBroker && revoking() {
-				g.cfg.Owner.CancelDrains(owned, errConverted)
-				return
-			}
-		}
-	})
 }
 
 // probeConversion probes the group's type in the background, and closes the channel after the first result.
@@ -187,24 +97,24 @@ func (g *Group) probeOnce(s kgox.Settings, probe int) bool {
 	_, is, err := request.ProbeGroup(ctx, g.channel.Load().Coordinator(channel.Normal))
 
 	g.mu.Lock()
-	was := g.events.ServerSide()
+	if err != nil { // a Member also knows the type from its JoinGroup response
+		is = g.isServerSide()
+	}
+	was := g.events.ReportedLeaderless()
 	stale := probe != g.conversion.probe
 	if !stale && is {
 		g.conversion.unled = true
 		g.conversion.otherClients = false
-		g.conversion.serverSide = true
-		g.conversion.mayReadmit = true
 	}
-	isClassic := !stale && err == nil && !is
-	if isClassic && g.membership.synced {
-		g.conversion.mayReadmit = false
+	if !stale && err == nil {
+		g.events.Membership().SetGroupType(is)
 	}
 	g.mu.Unlock()
 
 	switch {
 	case stale:
 		return false
-	case err != nil || is == was:
+	case is == was:
 		return was
 	case is:
 		g.endTerm(ErrLeaderless)

@@ -58,15 +58,8 @@ type Owner struct {
 	Ready <-chan struct{}
 	// Evicted is called when the client is about to rejoin under a new member ID.
 	Evicted func(cause error)
-	// CheckSync is called with each SyncGroup response as a follower, or after server-side assignment. An
-	// error makes the client drop its partitions and rejoin.
-	CheckSync func(wasServerSide bool) error
 	// Assigned is called after each rebalance, with the traits that the leader saw.
 	Assigned func(traits []byte, owned []assign.TopicPartitions, note memberbytes.AssignmentNote)
-	// Downgraded is called before Assigned if the group returned to the classic protocol during that rebalance.
-	Downgraded func()
-	// CancelDrains is called when the partitions being revoked, which are those not in kept, may have a new owner.
-	CancelDrains func(kept []assign.TopicPartitions, cause error)
 	// WarmUps returns the partitions that the member is preparing. If it is nil, the member prepares none.
 	WarmUps func() []memberbytes.WarmUp
 	// Unstarted returns the owned partitions that the member is not consuming yet. WarmUps requires it.

@@ -48,7 +48,7 @@ func (g *Group) checkLeader() {
 	client := g.client
 	s := g.settings
 	c.scheduled = false
-	due := c.doubtful && client != nil && !g.events.Rebalancing() && !g.events.ServerSide()
+	due := c.doubtful && client != nil && !g.events.Rebalancing() && !g.isServerSide()
 	g.mu.Unlock()
 	if !due {
 		return

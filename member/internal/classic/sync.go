@@ -25,7 +25,6 @@ type syncResult struct {
 // synced applies the outcome of a rebalance.
 func (g *Group) synced(s syncResult) {
 	owned := groupmeta.List(s.Partitions)
-	g.noteDowngrade(s)
 
 	g.mu.Lock()
 	r := g.leading
@@ -36,7 +35,6 @@ func (g *Group) synced(s syncResult) {
 	g.membership.synced = true
 	g.membership.eager = !s.protocol.Cooperative
 	g.noteConversionLocked(s)
-	g.watchRevocationLocked(s, owned)
 	g.expectAttachLocked()
 	g.joinedLocked()
 	g.scheduleLeaderCheckLocked(s, r != nil)
@@ -105,7 +103,7 @@ func (g *Group) checkSubscribed(owned []assign.TopicPartitions) {
 		_, subscribed := slices.BinarySearch(g.topics, tp.Topic)
 		return !subscribed && len(tp.Partitions) > 0
 	})
-	if i < 0 || g.events.ServerSide() { // the broker applies a new subscription in several steps
+	if i < 0 || g.isServerSide() { // the broker applies a new subscription in several steps
 		g.events.Faults().Set(faults.Assignment, nil)
 		return
 	}

@@ -83,7 +83,7 @@ func (c *Committer) audit(ctx context.Context, parts []Partition) error {
 // offsets.retention.minutes ago, so a short restart would lose those of quiet partitions. A classic group
 // counts from when it became empty.
 func (c *Committer) renew(ctx context.Context, parts []Partition, age time.Duration) error {
-	if !c.cfg.Renew {
+	if !c.membership().Protocol.ServerSide() {
 		return nil
 	}
 	return c.recommit(ctx, parts, func(o Offsets) bool { return time.Since(o.CommittedAt) >= age })

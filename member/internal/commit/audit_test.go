@@ -104,7 +104,7 @@ func TestAuditsAreRareAndFollowOnlyAStray(t *testing.T) {
 
 func TestOffsetsOfQuietPartitionsAreRenewed(t *testing.T) {
 	withRig(t, "KIP-848", func(t *testing.T, r *rig) {
-		r.cfg.Renew = true
+		r.tracker().UseConsumerProtocol()
 		r.commitAt(0)
 		r.start()
 		time.Sleep(25 * time.Minute)
@@ -121,14 +121,14 @@ func TestOffsetsOfQuietPartitionsAreRenewed(t *testing.T) {
 
 func TestRenewalWritesOnlyAnOffsetThatTheCoordinatorStillHas(t *testing.T) {
 	for name, event := range map[string]func(*rig){
-		"not needed":        func(r *rig) { r.cfg.Renew = false },
+		"not needed":        func(r *rig) { r.syncAs(r.member, r.generation) },
 		"a recreated topic": (*rig).recreate,
 		"another offset":    func(r *rig) { r.overwrite(r.part, 7, "") },
 		"unreadable":        func(r *rig) { r.reject(kmsg.OffsetFetch, kerr.GroupAuthorizationFailed, -1) },
 		"no response":       func(r *rig) { r.ignore(kmsg.OffsetCommit) },
 	} {
 		withRig(t, name, func(t *testing.T, r *rig) {
-			r.cfg.Renew = true
+			r.tracker().UseConsumerProtocol()
 			r.commitAt(0)
 			event(r)
 			time.Sleep(time.Minute)

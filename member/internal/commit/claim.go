@@ -12,6 +12,7 @@ import (
 
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/xtime"
+	"github.com/groupkit/groupkit/member/internal/membership"
 )
 
 // counterBits is the shift of the generation in a token. Members that do not use the clock count the owners
@@ -105,10 +106,8 @@ func (c *Committer) commitClaims(ctx context.Context, claims []*claim) {
 	}
 	err := c.readTokens(ctx, parts)
 	_, generation := c.client.GroupMetadata()
-	if c.cfg.Classic { // a failover can discard a generation until its SyncGroup
-		c.mu.Lock()
-		generation = c.synced.generation
-		c.mu.Unlock()
+	if state := c.membership(); state.Protocol != membership.Consumer { // a failover can discard a generation until its SyncGroup
+		generation = state.Synced.Generation
 	}
 	offsets := make(map[Partition]kgo.EpochOffset)
 	for _, claim := range claims {

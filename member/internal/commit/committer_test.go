@@ -72,7 +72,7 @@ func TestNothingIsCommittedForAReleasedPartitionOrADeletedTopic(t *testing.T) {
 	for path, commit := range map[string]func(*rig){
 		"final":   func(r *rig) { r.commitAt(4) },
 		"audit":   func(r *rig) { r.stray(); r.part.SetCommitted(kgo.EpochOffset{Offset: 4}); r.final() },
-		"renewal": func(r *rig) { r.cfg.Renew = true; r.final() },
+		"renewal": func(r *rig) { r.tracker().UseConsumerProtocol(); r.final() },
 		"claim":   func(r *rig) { _, _ = r.Claim(r.t.Context(), r.part) },
 		"token":   func(r *rig) { r.recommitOne(r.t.Context()) },
 	} {
@@ -267,7 +267,7 @@ func TestASilentCoordinatorHoldsTheTurnForAThirdOfTheSession(t *testing.T) {
 			r.part.SetCommitted(kgo.EpochOffset{})
 			_ = r.audit(r.t.Context(), r.cfg.Partitions())
 		},
-		"renewal": func(r *rig) { r.cfg.Renew = true; r.renew(r.t.Context(), r.cfg.Partitions(), 0) },
+		"renewal": func(r *rig) { r.tracker().UseConsumerProtocol(); r.renew(r.t.Context(), r.cfg.Partitions(), 0) },
 		"token":   func(r *rig) { r.rewriteMetadata(r.term(50), r.plan(0)) },
 	} {
 		for _, key := range []kmsg.Key{kmsg.OffsetFetch, kmsg.OffsetCommit} {

@@ -18,6 +18,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/membership"
 	"github.com/groupkit/groupkit/member/internal/shutdown"
 )
 
@@ -94,10 +95,19 @@ func newRig(t *testing.T, cluster *kafkatest.Cluster, opts ...kgo.Opt) *rig {
 		Partitions: func() []Partition { return []Partition{r.part, r.other} },
 		Suspended:  func() error { return nil },
 		Leased:     func() bool { return true },
-		Rejoining:  func() bool { return false },
 		Annotate:   func(*kmsg.OffsetCommitRequest) {},
 	})
+	r.syncAs(r.member, r.generation)
 	return r
+}
+
+func (r *rig) tracker() *membership.Tracker { return r.cfg.Events.Membership() }
+
+// syncAs records a completed classic rebalance.
+func (r *rig) syncAs(member string, generation int32) {
+	r.tracker().BeginJoin()
+	r.tracker().BeginSync(membership.Identity{Member: member, Generation: generation})
+	r.tracker().EndSync()
 }
 
 var byName = kgo.MaxVersions(kversion.V4_0_0())

@@ -16,6 +16,7 @@ import (
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/membership"
 	"github.com/groupkit/groupkit/member/internal/request"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
@@ -31,26 +32,19 @@ const (
 // errRebalancing marks a commit that failed only because the member's generation or epoch is changing.
 var errRebalancing = errors.New("a rebalance is in progress")
 
-// An identity is the member ID and the generation, or epoch, of a commit.
-type identity struct {
-	member     string
-	generation int32
-}
-
 // identity returns the identity to commit with.
 //
 // A group with server-side assignment may admit an evicted classic member under the same ID, and would accept
-// its commits. The member checks for that after its SyncGroup. Until then, only its lease rules it out.
-func (c *Committer) identity() (identity, error) {
-	var now identity
-	now.member, now.generation = c.client.GroupMetadata()
-	c.mu.Lock()
-	synced := c.synced
-	c.mu.Unlock()
+// its commits. The member checks for that at its SyncGroup. Until then, only its lease rules it out.
+func (c *Committer) identity() (membership.Identity, error) {
+	var now membership.Identity
+	now.Member, now.Generation = c.client.GroupMetadata()
+	state := c.membership()
+	unsynced := state.Protocol != membership.Consumer && now != state.Synced
 	switch {
-	case now.member == "" || now.generation < 0: // an empty group would accept that commit
+	case now.Member == "" || now.Generation < 0: // an empty group would accept that commit
 		return now, lease.ErrLost
-	case c.cfg.Classic && now != synced && (now.member != synced.member || !c.cfg.Leased()):
+	case unsynced && (now.Member != state.Synced.Member || !c.cfg.Leased()):
 		return now, errRebalancing
 	}
 	return now, nil
@@ -82,7 +76,7 @@ func (c *Committer) send(ctx context.Context, parts []Partition, offsets map[Par
 		if c.isOutdated(as, err) {
 			return fmt.Errorf("%w: %s", errRebalancing, err.Error()) // the code alone would mean an eviction
 		}
-		if c.cfg.Classic && request.IsOutOfGroup(err) {
+		if c.membership().Protocol != membership.Consumer && request.IsOutOfGroup(err) {
 			c.client.ForceRebalance() // so that the member learns of its eviction before the next heartbeat
 		}
 		first = cmp.Or(first, err)
@@ -113,11 +107,11 @@ func (c *Committer) withoutRecreated(parts []Partition) (_ []Partition, first er
 }
 
 // newRequest returns the commit of the first n of the sorted partitions.
-func (c *Committer) newRequest(as identity, parts []Partition, offsets map[Partition]kgo.EpochOffset) (_ *kmsg.OffsetCommitRequest, n int) {
+func (c *Committer) newRequest(as membership.Identity, parts []Partition, offsets map[Partition]kgo.EpochOffset) (_ *kmsg.OffsetCommitRequest, n int) {
 	req := kmsg.NewPtrOffsetCommitRequest()
 	req.Group = c.settings.Group
-	req.MemberID = as.member
-	req.Generation = as.generation
+	req.MemberID = as.Member
+	req.Generation = as.Generation
 	req.InstanceID = c.settings.InstanceID()
 	prefix := c.metadataPrefix(as)
 	cluster := kgox.ClusterID(c.client)
@@ -149,11 +143,11 @@ func (c *Committer) newRequest(as identity, parts []Partition, offsets map[Parti
 }
 
 // isOutdated reports whether a commit was rejected because it crossed a rebalance in which the member takes part.
-func (c *Committer) isOutdated(as identity, err error) bool {
+func (c *Committer) isOutdated(as membership.Identity, err error) bool {
 	if errors.Is(err, kerr.IllegalGeneration) || errors.Is(err, kerr.RebalanceInProgress) {
-		rejoining := c.cfg.Rejoining()
+		rejoining := c.membership().Phase == membership.Joining
 		_, generation := c.client.GroupMetadata()
-		return rejoining || generation != as.generation
+		return rejoining || generation != as.Generation
 	}
 	return errors.Is(err, kerr.StaleMemberEpoch)
 }

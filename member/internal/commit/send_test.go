@@ -82,7 +82,9 @@ func TestACommitThatCrossesARebalanceIsRepeatedWithoutAFailure(t *testing.T) {
 		{kerr.IllegalGeneration, false, -1}, // the group has moved on without the member
 	} {
 		withRig(t, c.refusal.Message, func(t *testing.T, r *rig) {
-			r.cfg.Rejoining = func() bool { return c.rejoining }
+			if c.rejoining {
+				r.tracker().BeginJoin()
+			}
 			over := time.Now().Add(3 * time.Second)
 			r.countCommits(func(*kmsg.OffsetCommitRequest) *kerr.Error {
 				if time.Now().Before(over) {
@@ -102,19 +104,18 @@ func TestACommitThatCrossesARebalanceIsRepeatedWithoutAFailure(t *testing.T) {
 // A group with server-side assignment may have evicted and readmitted a member whose lease has ended.
 func TestAnUnsyncedGenerationCommitsOnlyUnderALease(t *testing.T) {
 	for name, c := range map[string]struct {
-		synced func(r *rig) identity
+		synced func(r *rig) (string, int32)
 		leased bool
 		want   int32
 	}{
-		"synced":             {func(r *rig) identity { return identity{r.member, r.generation} }, false, 1},
-		"rejoining":          {func(r *rig) identity { return identity{r.member, r.generation - 1} }, true, 1},
-		"rejoining too late": {func(r *rig) identity { return identity{r.member, r.generation - 1} }, false, 0},
-		"under a new ID":     {func(r *rig) identity { return identity{"previous", r.generation - 1} }, true, 0},
+		"synced":             {func(r *rig) (string, int32) { return r.member, r.generation }, false, 1},
+		"rejoining":          {func(r *rig) (string, int32) { return r.member, r.generation - 1 }, true, 1},
+		"rejoining too late": {func(r *rig) (string, int32) { return r.member, r.generation - 1 }, false, 0},
+		"under a new ID":     {func(r *rig) (string, int32) { return "previous", r.generation - 1 }, true, 0},
 	} {
 		withRig(t, name, func(t *testing.T, r *rig) {
-			r.cfg.Classic = true
 			r.cfg.Leased = func() bool { return c.leased }
-			r.synced = c.synced(r)
+			r.syncAs(c.synced(r))
 			commits := r.countCommits(accept)
 			r.part.moveTo(5)
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)

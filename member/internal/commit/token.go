@@ -18,6 +18,7 @@ import (
 	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/leadership"
+	"github.com/groupkit/groupkit/member/internal/membership"
 	"github.com/groupkit/groupkit/member/internal/request"
 )
 
@@ -30,25 +31,21 @@ func (c *Committer) raiseToken(to int64) {
 	c.token = max(c.token, to)
 }
 
-// Synced records that the coordinator has stored the member's current generation. Until then a failover can
-// discard a classic generation, and a commit that carried it would look as if generations had restarted.
-func (c *Committer) Synced() {
-	member, generation := c.client.GroupMetadata()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.synced = identity{member, generation}
-	c.token = max(c.token, int64(generation))
-}
-
 // metadataPrefix returns the metadata that all partitions of a commit share.
-func (c *Committer) metadataPrefix(as identity) string {
-	if !c.cfg.Classic && !c.cfg.Rejoining() { // a KIP-848 member may have fallen back to the classic protocol
-		c.raiseToken(int64(as.generation))
+//
+// A failover can discard a classic generation until its SyncGroup, and a commit that carried it would look as if
+// generations had restarted. A KIP-848 epoch is stored before the member learns it.
+func (c *Committer) metadataPrefix(as membership.Identity) string {
+	state := c.membership()
+	stored := state.Highest
+	if state.Protocol == membership.Consumer {
+		stored = as.Generation
 	}
+	c.raiseToken(int64(stored))
 	c.mu.Lock()
 	bound := c.token
 	c.mu.Unlock()
-	return as.member + memberbytes.FenceNote + strconv.FormatInt(bound, 10)
+	return as.Member + memberbytes.FenceNote + strconv.FormatInt(bound, 10)
 }
 
 // notes returns the rest of a partition's metadata: the fencing token that this or an earlier owner has

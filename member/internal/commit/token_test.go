@@ -16,6 +16,7 @@ import (
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/member/internal/leadership"
 	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/membership"
 )
 
 func (r *rig) wantBound(p *fakePartition, offset, bound int64) {
@@ -30,14 +31,17 @@ func (r *rig) wantBound(p *fakePartition, offset, bound int64) {
 // stored before the member learns it.
 func TestACommitCarriesOnlyAStoredGeneration(t *testing.T) {
 	withRig(t, "classic", func(t *testing.T, r *rig) {
-		r.cfg.Classic, r.synced.member = true, r.member
+		*r.tracker() = membership.Tracker{}
+		r.syncAs(r.member, 0)
 		r.commitAt(1)
 		r.wantBound(r.part, 1, 0)
-		r.Synced()
+		r.syncAs(r.member, r.generation)
 		r.commitAt(2)
 		r.wantBound(r.part, 2, int64(r.generation))
 	})
 	withRig(t, "KIP-848", func(t *testing.T, r *rig) {
+		*r.tracker() = membership.Tracker{}
+		r.tracker().UseConsumerProtocol()
 		r.commitAt(1)
 		r.wantBound(r.part, 1, int64(r.generation))
 	})
@@ -51,7 +55,7 @@ func TestACommitPreservesTheStoredTokens(t *testing.T) {
 		r.cfg.Stored = func(p Partition, metadata string) { inherited[p] += metadata }
 		time.AfterFunc(2*time.Minute, r.reject(kmsg.OffsetFetch, kerr.CoordinatorLoadInProgress, -1).Remove)
 		r.commitAt(1)
-		r.Synced()
+		r.syncAs(r.member, r.generation)
 		r.other.moveTo(1)
 		r.commitAt(2)
 		r.wantBound(r.part, 2, 90)

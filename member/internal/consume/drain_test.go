@@ -5,7 +5,6 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/member/internal/lease"
 )
 
@@ -14,7 +13,7 @@ func TestCancelDrainsReleasesOnlyRevokedPartitions(t *testing.T) {
 		call, shuttingDown, reassigned := f.begin(t), f.assign(1, 1), f.assign(2, 1)
 		f.p.setPhase(draining, nil)
 		shuttingDown.setPhase(draining, nil)
-		f.CancelDrains([]assign.TopicPartitions{{Topic: "t", Partitions: []int32{1}}}, lease.ErrLost)
+		f.CancelDrains(map[string][]int32{"t": {0, 2}}, lease.ErrLost)
 
 		if cause := context.Cause(call); !errors.Is(cause, lease.ErrLost) {
 			t.Errorf("got the cause %v, want ErrLost", cause)

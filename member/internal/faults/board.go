@@ -122,7 +122,7 @@ func (b *Board) Err() (err error) {
 func (b *Board) Blocking() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	err := b.faults[Assignment].err
+	err := Append(b.faults[ClientLeft].err, b.faults[Assignment].err)
 	for source := range sourceCount {
 		if source != Lead { // it has its own goroutine
 			err = Append(err, b.hangLocked(source))

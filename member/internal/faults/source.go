@@ -5,7 +5,8 @@ type Source int
 
 // The sources.
 const (
-	Assignment Source = iota
+	ClientLeft Source = iota
+	Assignment
 	MissingTopics
 	Lead
 	FencingToken

@@ -12,6 +12,9 @@ import (
 // that returns to the same broker between two requests leaves no trace in their responses.
 const unnoticedFailovers = 2
 
+// strayLifetime bounds how late a request can arrive. It is about as long as TCP retransmits on Linux.
+const strayLifetime = 15 * time.Minute
+
 // A duplicateDetector decides whether another live process has the member's instance ID.
 //
 // The coordinator may hold the ID for a dead process until its session expires. On KIP-848 it then
@@ -22,10 +25,10 @@ const unnoticedFailovers = 2
 //
 // A JoinGroup without a member ID that got no response can still reach the coordinator, for example
 // when a frozen broker resumes. It then replaces the member as a second process would, but never sends
-// a heartbeat. After such a request, even an admitted member waits for that session to expire.
+// a heartbeat. For strayLifetime after such a request, even an admitted member waits for that session to expire.
 type duplicateDetector struct {
 	admitted    string        // the member ID that last got an assignment
-	strayJoin   bool          // a JoinGroup without a member ID got no response
+	strayJoin   time.Time     // when a JoinGroup without a member ID last got no response
 	rejected    time.Time     // when the coordinator last rejected the instance ID; zero if it does not
 	rejectedFor time.Duration // for how long it has been seen to
 }
@@ -37,8 +40,12 @@ func (d *duplicateDetector) admit(id string) { d.admitted, d.rejected = id, time
 // reports whether there is a duplicate. moved is when the member last noticed a failover.
 func (d *duplicateDetector) observe(err error, id string, moved time.Time, session time.Duration) bool {
 	fenced := errors.Is(err, kerr.FencedInstanceID)
+	alreadyWaiting := !d.rejected.IsZero()
+	if !alreadyWaiting && time.Since(d.strayJoin) > strayLifetime {
+		d.strayJoin = time.Time{}
+	}
 	switch {
-	case fenced && id == d.admitted && !d.strayJoin:
+	case fenced && id == d.admitted && d.strayJoin.IsZero():
 		return true
 	case !fenced && !isHeldByAnother(err, id):
 		d.rejected = time.Time{}

@@ -25,13 +25,16 @@ func TestWhenRejectionsProveADuplicate(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		detector duplicateDetector
+		strayAge time.Duration
 		err      error
 		atEvent  func(d *duplicateDetector, moved *time.Time)
 		want     time.Duration
 	}{
 		"fenced after an assignment":     {detector: duplicateDetector{admitted: "me"}, err: kerr.FencedInstanceID},
 		"fenced before an assignment":    {detector: duplicateDetector{admitted: "former"}, err: kerr.FencedInstanceID, want: proof + step},
-		"fenced after a stray JoinGroup": {detector: duplicateDetector{admitted: "me", strayJoin: true}, err: kerr.FencedInstanceID, want: proof + step},
+		"fenced after a stray JoinGroup": {detector: duplicateDetector{admitted: "me"}, strayAge: time.Minute, err: kerr.FencedInstanceID, want: proof + step},
+		"the stray expires meanwhile":    {detector: duplicateDetector{admitted: "me"}, strayAge: strayLifetime - step, err: kerr.FencedInstanceID, want: proof + step},
+		"the stray has expired":          {detector: duplicateDetector{admitted: "me"}, strayAge: strayLifetime + step, err: kerr.FencedInstanceID},
 		"held by another member":         {err: ownedBy("other"), want: proof + step},
 		"held by the member itself":      {err: ownedBy("me"), want: never},
 		"evicted":                        {detector: duplicateDetector{admitted: "me"}, err: kerr.UnknownMemberID, want: never},
@@ -45,6 +48,9 @@ func TestWhenRejectionsProveADuplicate(t *testing.T) {
 			atEvent: func(*duplicateDetector, *time.Time) { time.Sleep(time.Hour) }},
 	} {
 		synctest.Test(t, func(t *testing.T) {
+			if c.strayAge > 0 {
+				c.detector.strayJoin = time.Now().Add(-c.strayAge)
+			}
 			var moved time.Time
 			got := time.Duration(never)
 			for at := time.Duration(0); at < 3*proof && got == never; at += step {

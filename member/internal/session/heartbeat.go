@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/lease"
 )
@@ -17,7 +19,7 @@ import (
 // heartbeat is the lease.Source for the protocol in use.
 func (s *Session) heartbeat(ctx context.Context, suspended error) (sent time.Time, result error) {
 	defer func() { s.noteConfirmation(ctx, suspended, sent, result) }()
-	if s.usesKIP848.Load() {
+	if s.usesKIP848() {
 		return s.heartbeats.Confirm(ctx, s.cfg.Channel)
 	}
 	source := lease.Classic{Route: s.cfg.Channel.Coordinator(channel.Urgent), Settings: s.settings, Identity: s.client.GroupMetadata, Interpret: s.interpret}
@@ -78,7 +80,7 @@ func (s *Session) noteConfirmation(ctx context.Context, suspended error, sent ti
 		if !errors.Is(result, kerr.IllegalGeneration) { // a JoinGroup response is in flight
 			err = fmt.Errorf("cannot confirm the lease with the coordinator; if it is slow, raise kgo.SessionTimeout: %w", result)
 		}
-	case !s.usesKIP848.Load() && time.Since(sent) >= l.Length():
+	case !s.usesKIP848() && time.Since(sent) >= l.Length():
 		err = fmt.Errorf("cannot confirm the lease, because the coordinator responds too slowly for a session timeout of %s; raise kgo.SessionTimeout", s.settings.Session)
 	}
 	s.mu.Lock()
@@ -94,12 +96,33 @@ func (s *Session) interpret(generation int32, result error) error {
 	switch {
 	case s.cfg.Classic != nil:
 		return s.cfg.Classic.InterpretHeartbeat(generation, result)
-	case result != nil:
-		return result
-	case s.cfg.Events.Rebalancing():
+	case result == nil && s.Rejoining():
 		return lease.RebalancingIn(generation)
-	case s.rejoining.Load():
-		return lease.ErrRebalancing
 	}
-	return nil
+	return result
+}
+
+// WhileInContact returns a context that is canceled once a classic member has no lease, and kgo's heartbeats have
+// failed for as long as a lease lasts. kgo retries them for longer, but a shutdown should not wait for that.
+func (s *Session) WhileInContact(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		defer cancel()
+		for s.isInContact() && xtime.Sleep(ctx, s.settings.Heartbeat/10) {
+		}
+	})
+	return ctx, func() {
+		cancel()
+		watching.Wait()
+	}
+}
+
+func (s *Session) isInContact() bool {
+	heard := s.heard.Load()
+	sendsHeartbeats := heard != nil && !s.Rejoining()
+	if !sendsHeartbeats || s.Status().Lease > 0 {
+		return true
+	}
+	return time.Since(*heard) < lease.New(s.settings, *heard).Length()
 }

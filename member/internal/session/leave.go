@@ -7,7 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/xtime"
+	"github.com/groupkit/groupkit/member/internal/faults"
 	"github.com/groupkit/groupkit/member/internal/request"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
@@ -27,20 +29,19 @@ func (s *Session) Leave(timeout time.Duration, releaseInstance bool, revoke func
 	defer cancel()
 	id, _ := s.client.GroupMetadata()
 	static := s.settings.Instance != ""
+	kgoCtx, cancelKgo := context.WithTimeout(context.Background(), timeout)
 	var kgoErr error
 	done := make(chan struct{})
 	go func() { // it outlives a leave of our own, at most until the client is closed
 		defer close(done)
-		ctx, cancel := context.WithTimeout(context.Background(), timeout)
-		defer cancel()
-		kgoErr = s.client.LeaveGroupContext(ctx)
+		defer cancelKgo()
+		kgoErr = s.client.LeaveGroupContext(kgoCtx)
 	}()
 	select {
 	case <-done:
 	case <-time.After(min(leaveGrace, timeout/4)):
 	}
 	revoke()
-	s.markRevoked()
 
 	var err error
 	switch {
@@ -63,6 +64,9 @@ func (s *Session) Leave(timeout time.Duration, releaseInstance bool, revoke func
 				err = <-own
 			}
 		}
+	}
+	if err != nil && !s.isInContact() {
+		cancelKgo() // or closing the client would wait for its retries too
 	}
 	if err != nil {
 		s.cfg.Logger.Warn("could not leave the group; the member remains until its session expires", "group", s.cfg.Group, "member", id, "instance", s.settings.Instance, "err", err)
@@ -88,7 +92,7 @@ func (s *Session) HoldRejoin() {
 func (s *Session) Leaving() bool { return s.ctx.Err() != nil }
 
 func (s *Session) sendLeave(ctx context.Context, id string) (err error) {
-	if s.usesKIP848.Load() {
+	if s.usesKIP848() {
 		err = request.LeaveConsumerGroup(ctx, s.cfg.Channel, id)
 	} else {
 		err = request.Leave(ctx, s.cfg.Channel, id, nil)
@@ -97,4 +101,17 @@ func (s *Session) sendLeave(ctx context.Context, id string) (err error) {
 		return nil // kgo was first
 	}
 	return err
+}
+
+var errClientLeft = errors.New("LeaveGroup or Close was called on Member.Client, so the member will never consume again; use Member.Close or Member.Leave instead, and create a new member to rejoin")
+
+// reportClientLeave reports if other code makes the client leave the group.
+func (s *Session) reportClientLeave(ctx context.Context) {
+	for xtime.Sleep(ctx, s.settings.Heartbeat) {
+		if kgox.HasLeftGroup(s.client) && !s.Leaving() {
+			s.cfg.Events.Faults().Set(faults.ClientLeft, errClientLeft)
+			s.cfg.Logger.Warn("the member's client has left the group", "group", s.cfg.Group, "err", errClientLeft)
+			return
+		}
+	}
 }

@@ -96,7 +96,7 @@ func TestWhichKIP848HeartbeatsRenewTheLease(t *testing.T) {
 		"during a revocation":     {func(o observer) { o.s.SetRevoking(true); beat(o, 1, success) }, rebalance - margin},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			s, began := New(Config{Channel: channel.New(channel.Config{})}), time.Now()
+			s, began := New(Config{Channel: channel.New(channel.Config{}), Events: events.New(events.Config{})}), time.Now()
 			s.keeper.Admit(lease.Admission{Settings: kgox.Settings{Session: timeout, Rebalance: rebalance}, Sent: began})
 			for s.Status().Lease > 0 && time.Since(began) < forever {
 				time.Sleep(interval)

@@ -27,7 +27,7 @@ func (s *Session) hurry(ctx context.Context) {
 				due = time.After(max(wait, interval/pollsPerInterval))
 			}
 		case <-due:
-			if s.usesKIP848.Load() {
+			if s.usesKIP848() {
 				s.client.ForceRebalance() // with KIP-848, this only sends a heartbeat
 			}
 		}

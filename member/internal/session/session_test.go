@@ -3,7 +3,6 @@ package session
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -13,9 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/testutil/greynet"
-	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/lease"
 )
@@ -179,72 +176,6 @@ func TestAClassicHeartbeatCountsFromItsRequest(t *testing.T) {
 	})
 }
 
-func TestAFollowerThatMayHaveBeenReadmittedDropsItsPartitions(t *testing.T) {
-	for name, c := range map[string]struct {
-		lease         string
-		wasServerSide bool
-		probe         *kerr.Error // nil in a classic group
-		want          error
-	}{
-		"no lease":                   {"none", false, kerr.UnknownMemberID, nil},
-		"no handler has run yet":     {"unconfirmed", false, kerr.UnknownMemberID, nil},
-		"a valid lease":              {"valid", false, kerr.UnknownMemberID, nil},
-		"expired in a classic group": {"expired", false, nil, nil},
-		"expired, not yet noticed":   {"expired", false, kerr.UnknownMemberID, lease.ErrReadmitted},
-		"suspended":                  {"suspended", false, kerr.UnknownMemberID, lease.ErrReadmitted},
-		"the group type is unknown":  {"expired", false, kerr.GroupAuthorizationFailed, lease.ErrReadmitted},
-		"valid, and classic again":   {"valid", true, nil, nil},
-		"expired, and classic again": {"expired", true, nil, lease.ErrReadmitted},
-	} {
-		inGroup(t, name, classic, func(t *testing.T, g *group) {
-			m := New(Config{Group: "g"}) // which sends no heartbeats
-			m.keeper = lease.NewKeeper(nil, func(error) {}, nil)
-			m.client, m.settings = g.NewClient(t), kgox.Settings{Session: timeout, Rebalance: rebalance, Heartbeat: interval}
-			m.cfg.Channel = channel.For(m.client, kgox.Settings{Group: "g", Session: timeout})
-			g.join()
-			if c.probe != nil {
-				g.fail(c.probe, -1, kmsg.OffsetFetch)
-			}
-			a := lease.Admission{Settings: m.settings, Sent: time.Now(), Classic: c.lease == "unconfirmed"}
-			if c.lease == "expired" || c.lease == "unconfirmed" {
-				a.Sent = a.Sent.Add(-timeout)
-			}
-			if c.lease != "none" {
-				m.keeper.Admit(a)
-			}
-			l, _ := m.Lease()
-			if c.lease == "suspended" {
-				m.keeper.Suspend(l, lease.ErrLost)
-			}
-			if err := m.CheckSync(c.wasServerSide); err != c.want || c.want != nil && !errors.Is(m.CheckLease(l), c.want) {
-				t.Errorf("CheckSync returned %v and CheckLease %v, want %v", err, m.CheckLease(l), c.want)
-			}
-		})
-	}
-}
-
-func TestCheckSyncDoesNotOutlastLeave(t *testing.T) {
-	inGroup(t, "loading coordinator", classic, func(t *testing.T, g *group) {
-		m := New(Config{Group: "g", Logger: slog.New(slog.DiscardHandler)})
-		m.keeper = lease.NewKeeper(nil, func(error) {}, nil)
-		m.client = g.NewClient(t)
-		m.settings = kgox.Settings{Group: "g", Session: timeout, Rebalance: rebalance, Heartbeat: interval}
-		m.cfg.Channel = channel.For(m.client, m.settings)
-		g.join()
-		g.fail(kerr.CoordinatorLoadInProgress, -1, kmsg.OffsetFetch)
-		m.keeper.Admit(lease.Admission{Settings: m.settings, Sent: time.Now().Add(-timeout)})
-
-		checked := make(chan error)
-		go func() { checked <- m.CheckSync(false) }()
-		time.Sleep(timeout / 10)
-		m.Leave(time.Second, false, func() {})
-		left := time.Now()
-		if err := <-checked; err != lease.ErrReadmitted || time.Since(left) > 0 {
-			t.Errorf("CheckSync returned %v, %s after Leave; want ErrReadmitted at once", err, time.Since(left))
-		}
-	})
-}
-
 func TestStatusKeepsTheMostSpecificCauseOfALoss(t *testing.T) {
 	first, second := errors.New("first"), errors.New("second")
 	for name, c := range map[string]struct {
@@ -257,8 +188,8 @@ func TestStatusKeepsTheMostSpecificCauseOfALoss(t *testing.T) {
 		"another cause":         {[]error{first, second}, second},
 	} {
 		for _, joined := range []bool{true, false} {
-			s := New(Config{})
-			s.joined = joined
+			s := New(Config{Events: events.New(events.Config{})})
+			s.membership.SetAdmitted(joined)
 			s.keeper.Admit(lease.Admission{})
 			l, _ := s.Lease()
 			for i, cause := range c.causes {
@@ -431,14 +362,37 @@ func TestOnlyAStaticMemberThatReachesABrokerAwaitsItsID(t *testing.T) {
 
 func TestOnlyAClassicMemberGetsANewLeaseAfterOwningNothing(t *testing.T) {
 	for kip848, want := range map[bool]error{false: lease.ErrUnconfirmed, true: nil} {
-		s := New(Config{})
-		s.usesKIP848.Store(kip848)
+		s := New(Config{Events: events.New(events.Config{})})
+		if kip848 {
+			s.membership.UseConsumerProtocol()
+		}
 		s.keeper.Admit(lease.Admission{})
 		before, _ := s.Lease()
 		s.Idle()
 		s.keeper.Admit(lease.Admission{Classic: !kip848})
 		if after, suspended := s.Lease(); (after == before) != kip848 || suspended != want {
 			t.Errorf("KIP-848 %t: got the same lease %t, suspended by %v; want %t, %v", kip848, after == before, suspended, kip848, want)
+		}
+	}
+}
+
+func TestClientLeaveIsReportedOnce(t *testing.T) {
+	for _, p := range protocols {
+		for name, options := range map[string][]kgo.Opt{"dynamic": nil, "static": {kgo.InstanceID("i")}} {
+			inGroup(t, name, p, func(t *testing.T, g *group) {
+				m, closed := g.join(options...), g.join()
+				closed.Leave(timeout, false, func() {})
+				m.client.LeaveGroup()
+				pass(rebalance)
+				if err := m.cfg.Events.Faults().Blocking(); !errors.Is(err, errClientLeft) {
+					t.Errorf("got the fault %v, want errClientLeft", err)
+				}
+				for c, want := range map[*consumer]int{m: 1, closed: 0} {
+					if log := c.observed().log; strings.Count(log, "LeaveGroup") != want {
+						t.Errorf("got the log %q, want %d warnings about LeaveGroup", log, want)
+					}
+				}
+			})
 		}
 	}
 }

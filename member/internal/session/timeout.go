@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,22 +33,26 @@ var errNotReturned = errors.New("the brokers did not return")
 // brokerTiming holds the brokers' KIP-848 settings.
 type brokerTiming struct {
 	session    time.Duration // 0 until it was read
+	changed    time.Time     // when that value was first read
+	applied    time.Duration // what leases use: at most session, and at most the coordinator's running timer
 	unreadable bool          // reading it has failed
 	interval   time.Duration // from the last heartbeat response
 	warned     bool
 }
 
 // timeoutBoundsLocked returns the lowest and the highest session timeout to assume. They differ only
-// until the brokers' has been read. A lease must use the lowest.
+// until a heartbeat has followed the reading of the brokers', because the coordinator's running timer keeps its
+// length. A lease must use the lowest.
 func (s *Session) timeoutBoundsLocked() (lowest, highest time.Duration) {
 	client := s.settings.Session
-	switch {
-	case !s.usesKIP848.Load():
+	if !s.usesKIP848() {
 		return client, client
-	case s.broker.session > 0:
-		return s.broker.session, s.broker.session
 	}
-	return min(client, assumedSession), max(client, assumedSession)
+	lowest = cmp.Or(s.broker.applied, min(client, assumedSession))
+	if s.broker.session == 0 {
+		return lowest, max(client, assumedSession)
+	}
+	return min(lowest, s.broker.session), s.broker.session
 }
 
 // followBrokerTimeout keeps reading the brokers' session timeout while the member uses KIP-848.
@@ -106,7 +111,7 @@ func (s *Session) noteUnreadable(err error, delay time.Duration) {
 }
 
 func (s *Session) readBrokerTimeout(ctx context.Context) error {
-	if !s.usesKIP848.Load() {
+	if !s.usesKIP848() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.settings.Session)
@@ -117,15 +122,22 @@ func (s *Session) readBrokerTimeout(ctx context.Context) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.usesKIP848.Load() { // the coordinator may have rejected KIP-848 meanwhile
+	if s.usesKIP848() && session != s.broker.session { // the coordinator may have rejected KIP-848 meanwhile
 		s.broker.session = session
-		s.keeper.SetSession(session)
+		s.broker.changed = time.Now()
+		s.broker.applied, _ = s.timeoutBoundsLocked()
+		s.keeper.SetSession(s.broker.applied)
 	}
 	return nil
 }
 
-func (s *Session) setBrokerInterval(interval time.Duration) {
+// applyBrokerTiming handles a successful heartbeat, which has restarted the coordinator's timer.
+func (s *Session) applyBrokerTiming(sent time.Time, interval time.Duration) {
 	s.mu.Lock()
+	if s.broker.applied < s.broker.session && sent.After(s.broker.changed) {
+		s.broker.applied = s.broker.session
+		s.keeper.SetSession(s.broker.applied)
+	}
 	s.broker.interval = interval
 	s.mu.Unlock()
 	s.warnOfShortTimeout()

@@ -106,3 +106,16 @@ func TestDeniedSessionTimeoutIsReportedOnceAndReadRarely(t *testing.T) {
 		m.wantSession(t, 20*time.Second)
 	})
 }
+
+func TestRaisedSessionTimeoutWaitsForAHeartbeat(t *testing.T) {
+	inGroup(t, "", kip848, func(t *testing.T, g *group) {
+		m := g.join()
+		g.described.Store(new("20000"))
+		if err := m.readBrokerTimeout(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		m.wantSession(t, timeout)
+		pass(interval)
+		m.wantSession(t, 20*time.Second)
+	})
+}

@@ -123,6 +123,13 @@ func (b *Budget) Begin() {
 	}
 }
 
+// Begun reports whether the deadlines are running.
+func (b *Budget) Begun() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.timers != nil
+}
+
 // BeginClose is Begin for the member's last shutdown.
 func (b *Budget) BeginClose() {
 	b.mu.Lock()

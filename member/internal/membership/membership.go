@@ -1,0 +1,145 @@
+package membership
+
+import "sync"
+
+// A Protocol combines the requests that a member sends with the type of its group.
+type Protocol int
+
+// The protocols.
+const (
+	Classic   Protocol = iota // a classic member of a classic group
+	Converted                 // a classic member of a group with server-side assignment
+	Consumer                  // a KIP-848 member
+)
+
+// ServerSide reports whether the broker assigns the partitions.
+func (p Protocol) ServerSide() bool { return p != Classic }
+
+// A Phase is a step of a classic rebalance. A KIP-848 member is always Settled.
+type Phase int
+
+// The phases.
+const (
+	Settled  Phase = iota
+	Joining        // from a JoinGroup request to a successful SyncGroup response
+	Revoking       // from then until the member has revoked the partitions that its assignment omits
+)
+
+// An Identity is a member ID with a generation or epoch.
+type Identity struct {
+	Member     string
+	Generation int32
+}
+
+// A State is a snapshot of a membership.
+type State struct {
+	Protocol Protocol // from the latest response or probe
+	Phase    Phase
+	Admitted bool // the member has an assignment, which may be empty
+
+	JoinedAs Protocol // from the last JoinGroup response
+	Syncing  Identity // of the last SyncGroup request
+	Synced   Identity // of the last one that succeeded; a failover can discard a later generation
+	Highest  int32    // the highest generation that was ever synced
+
+	wasConverted bool // at any time since the last SyncGroup response
+}
+
+// MayBeReadmitted reports whether the coordinator may have evicted the member before it let it join this
+// generation. Only a group with server-side assignment readmits a member under the same ID. If that group is
+// classic again, the eviction and the readmission have each raised its generation.
+func (s State) MayBeReadmitted(generation int32) bool {
+	step := generation - s.Syncing.Generation
+	sawEachGeneration := step == 0 || step == 1
+	return s.JoinedAs == Converted || !sawEachGeneration
+}
+
+// A Tracker owns a State. It is safe for concurrent use, and the zero value is ready to use.
+type Tracker struct {
+	mu    sync.Mutex
+	state State
+}
+
+// State returns the current state.
+func (t *Tracker) State() State {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.state
+}
+
+func (t *Tracker) update(change func(*State)) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	change(&t.state)
+}
+
+// UseConsumerProtocol records a KIP-848 heartbeat, and reports whether the protocol has changed.
+func (t *Tracker) UseConsumerProtocol() (changed bool) {
+	t.update(func(s *State) {
+		changed = s.Protocol != Consumer
+		s.Protocol = Consumer
+		s.Phase = Settled
+	})
+	return changed
+}
+
+// SetGroupType records what a classic member has learned outside a JoinGroup response.
+func (t *Tracker) SetGroupType(serverSide bool) {
+	t.update(func(s *State) { s.setGroupType(serverSide) })
+}
+
+func (s *State) setGroupType(serverSide bool) {
+	s.Protocol = Classic
+	if serverSide {
+		s.Protocol = Converted
+		s.wasConverted = true
+	}
+}
+
+// BeginJoin records a JoinGroup request.
+func (t *Tracker) BeginJoin() {
+	t.update(func(s *State) {
+		s.Phase = Joining
+		if s.Protocol == Consumer {
+			s.Protocol = Classic
+		}
+	})
+}
+
+// EndJoin records a successful JoinGroup response.
+func (t *Tracker) EndJoin(serverSide bool) {
+	t.update(func(s *State) {
+		s.setGroupType(serverSide)
+		s.JoinedAs = s.Protocol
+	})
+}
+
+// BeginSync records a SyncGroup request.
+func (t *Tracker) BeginSync(as Identity) { t.update(func(s *State) { s.Syncing = as }) }
+
+// EndSync records a successful SyncGroup response. It reports whether the rebalance began under server-side
+// assignment and ended in a classic group. The conversion back raises the generation by one, so a larger step
+// shows that a rebalance was already in progress.
+func (t *Tracker) EndSync() (downgraded bool) {
+	t.update(func(s *State) {
+		wasRebalancing := s.Syncing.Generation > s.Synced.Generation+1
+		downgraded = s.wasConverted && s.JoinedAs == Classic && wasRebalancing
+		s.wasConverted = s.JoinedAs == Converted
+		s.Phase = Revoking
+		s.Synced = s.Syncing
+		s.Highest = max(s.Highest, s.Synced.Generation)
+	})
+	return downgraded
+}
+
+// Settle records that a rebalance has completed or failed.
+func (t *Tracker) Settle() { t.update(func(s *State) { s.Phase = Settled }) }
+
+// SetAdmitted sets State.Admitted, and returns its previous value.
+func (t *Tracker) SetAdmitted(admitted bool) (was bool) {
+	t.update(func(s *State) {
+		was = s.Admitted
+		s.Admitted = admitted
+	})
+	return was
+}

@@ -1,0 +1,59 @@
+package membership
+
+import "testing"
+
+// rebalance records a whole classic rebalance.
+func rebalance(t *Tracker, generation int32, serverSide bool) (downgraded bool) {
+	t.BeginJoin()
+	t.EndJoin(serverSide)
+	t.BeginSync(Identity{"m", generation})
+	return t.EndSync()
+}
+
+func TestDowngradeIsReportedOnceIfItInterruptedARebalance(t *testing.T) {
+	for name, c := range map[string]struct {
+		before, probed, after bool // whether the group was server-side
+		step                  int32
+		want                  bool
+	}{
+		"during a rebalance":   {before: true, step: 2, want: true},
+		"seen only by a probe": {probed: true, step: 2, want: true},
+		"in a stable group":    {before: true, step: 1},
+		"stays server-side":    {before: true, after: true, step: 2},
+		"never server-side":    {step: 2},
+	} {
+		var tracker Tracker
+		rebalance(&tracker, 5, c.before)
+		tracker.SetGroupType(c.probed)
+		if got := rebalance(&tracker, 5+c.step, c.after); got != c.want {
+			t.Errorf("%s: got a downgrade: %t, want %t", name, got, c.want)
+		}
+		if rebalance(&tracker, 20, c.after) {
+			t.Errorf("%s: got a downgrade in the next rebalance, want none", name)
+		}
+	}
+}
+
+func TestStateFollowsAFallbackAndAConversion(t *testing.T) {
+	var tracker Tracker
+	for i, step := range []struct {
+		do       func()
+		protocol Protocol
+		phase    Phase
+	}{
+		{func() { tracker.UseConsumerProtocol() }, Consumer, Settled},
+		{tracker.BeginJoin, Classic, Joining},
+		{func() { rebalance(&tracker, 9, true) }, Converted, Revoking},
+		{tracker.Settle, Converted, Settled},
+		{tracker.BeginJoin, Converted, Joining},
+		{func() { rebalance(&tracker, 1, false) }, Classic, Revoking},
+	} {
+		step.do()
+		if got := tracker.State(); got.Protocol != step.protocol || got.Phase != step.phase {
+			t.Errorf("step %d: got %+v, want protocol %d in phase %d", i, got, step.protocol, step.phase)
+		}
+	}
+	if got := tracker.State(); got.Synced.Generation != 1 || got.Highest != 9 {
+		t.Errorf("got %+v, want generation 1, and 9 as the highest", got)
+	}
+}

@@ -1,0 +1,64 @@
+package session
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/groupkit/groupkit/internal/xtime"
+	"github.com/groupkit/groupkit/member/internal/channel"
+	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/membership"
+	"github.com/groupkit/groupkit/member/internal/request"
+)
+
+var errConverted = fmt.Errorf("%w: the group changed its protocol while the partition was being revoked", lease.ErrLost)
+
+// beginSync records a SyncGroup request, or rejects it if the member may have been evicted unnoticed.
+//
+// A group with server-side assignment evicts a member whose JoinGroup is late, but then silently admits
+// it under the same ID. The client would keep partitions that others have owned since. The error makes it drop
+// them without a commit, and rejoin. Leaving would not do: a delayed LeaveGroup could evict the member after it
+// has rejoined.
+func (s *Session) beginSync(as membership.Identity) error {
+	l, suspended := s.keeper.Current()
+	leaseBegan := l != nil && suspended != lease.ErrUnconfirmed
+	leaseEnded := leaseBegan && (suspended != nil || l.Expired(time.Now()))
+	if leaseEnded && s.membership.State().MayBeReadmitted(as.Generation) {
+		s.keeper.Suspend(l, fmt.Errorf("%w: %w", lease.ErrLost, lease.ErrReadmitted))
+		return lease.ErrReadmitted
+	}
+	s.membership.BeginSync(as)
+	return nil
+}
+
+// WatchRevocation probes the group's type once per heartbeat interval while a classic member revokes the
+// partitions that its assignment omits. If the type changes before stop has returned, it calls lost.
+//
+// A conversion in either direction keeps what members are assigned, not what they own
+// (ConsumerGroup.fromClassicGroup, ClassicGroup.fromConsumerGroup). The next owner then does not wait.
+func (s *Session) WatchRevocation(lost func(cause error)) (stop func()) {
+	state := s.membership.State()
+	if state.Phase != membership.Revoking {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(s.ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		for xtime.Sleep(ctx, s.settings.Heartbeat) {
+			probe, cancel := context.WithTimeout(ctx, s.settings.Session/3)
+			_, serverSide, err := request.ProbeGroup(probe, s.cfg.Channel.Coordinator(channel.Normal))
+			cancel()
+			if err == nil && serverSide != state.JoinedAs.ServerSide() {
+				s.membership.SetGroupType(serverSide)
+				lost(errConverted)
+				return
+			}
+		}
+	})
+	return func() {
+		cancel()
+		watching.Wait()
+	}
+}
