@@ -27,10 +27,13 @@ func TestAConversionCancelsADrain(t *testing.T) {
 		second   member.Config  // starts the revocation
 		third    *member.Config // joins during it
 		replaces bool           // the third replaces the second
+		fallback bool           // the draining member has fallen back from KIP-848
 		want     error
 	}{
 		"to KIP-848":           {second: classic(), third: new(kip848()), want: member.ErrLost},
 		"back to classic":      {second: kip848(kgo.InstanceID("i")), third: new(classic(kgo.InstanceID("i"))), replaces: true, want: member.ErrLost},
+		"fallback, to KIP-848": {fallback: true, second: classic(), third: new(kip848()), want: member.ErrLost},
+		"fallback, converted":  {fallback: true, second: kip848(), want: member.ErrRevoked},
 		"no conversion":        {second: classic(), want: member.ErrRevoked},
 		"after the conversion": {second: kip848(), want: member.ErrRevoked},
 	} {
@@ -42,7 +45,11 @@ func TestAConversionCancelsADrain(t *testing.T) {
 				const closes = 12 // a conversion back to classic also interrupts the lease, which closes the other handlers
 				closing := make(chan struct{}, closes)
 				ended := make(chan error, closes)
-				c.Host("a").JoinPartitions(classic(), Stateful{Close: func(ctx context.Context, cause error) error {
+				first := classic()
+				if test.fallback {
+					first = kip848(classic(withoutKIP848()).Client...)
+				}
+				c.Host("a").JoinPartitions(first, Stateful{Close: func(ctx context.Context, cause error) error {
 					closing <- struct{}{}
 					if Work(14*time.Second)(ctx, nil) != nil {
 						cause = context.Cause(ctx)

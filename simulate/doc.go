@@ -96,6 +96,7 @@
 // At all times:
 //
 //   - Run returns only when its process is stopped, and then without an error;
+//   - no state transition is dropped: outside a term, the state follows from the last event of a rebalance or loss;
 //   - terms never overlap, and each has a higher fencing token than all earlier terms;
 //   - in a consumer group without KIP-848 members, a term's token is its generation;
 //   - no partition is handled by two members; an Ack or a sink's write counts until its context is canceled;
@@ -133,11 +134,11 @@
 //
 // Every few minutes the faults stop: the network heals, pauses end and the coordinator finishes loading. A
 // frozen broker stays frozen, but is fenced. The group must then recover within two session timeouts plus three
-// rebalance timeouts plus Hold.For. That is 110 s by default, and 360 s with TIMEOUTS=usual (495 s for an
+// rebalance timeouts plus Hold.For or TakeoverDelay. That is 110 s by default, and 360 s with TIMEOUTS=usual (495 s for an
 // election). It has recovered when the following holds for one session timeout:
 //
 //   - exactly one process leads (none does if all are observers, if a member uses KIP-848, or if the group
-//     leader is a kgo client with member.Balancer);
+//     leader is a kgo client with member.Balancer or has fallen back from KIP-848);
 //   - every subscribed partition has one owner, which subscribes to it and keeps to its MaxPartitions,
 //     unless the other processes refuse all of its partitions;
 //   - with Run, a record that is written to each of these partitions in that time is handled, and so are
@@ -152,6 +153,7 @@
 // Every 120 session timeouts, the faults stop for longer, and the group must become idle. Rebalances must end
 // within 2 min (5 min with TIMEOUTS=usual). All records must be committed, and either handled or dead-lettered.
 // Every member must be ready, with no error and no lag, unless it is a standby whose only startups have failed.
+// Its State and Health must agree with its term, its partitions and the protocol of the group.
 // It must also have received its own JoinData back from OnPlan.
 // No handler may be open for a partition that its member does not own, so an endless warm-up fails the run.
 //

@@ -220,6 +220,7 @@ func partitionName(group, topic string, partition int32) string {
 type recorder struct {
 	mu     sync.Mutex
 	events []member.Event
+	states stateCheck
 }
 
 // on wraps onEvent so that it records each event first.
@@ -232,8 +233,12 @@ func (r *recorder) on(h *Host, onEvent *func(member.Event)) {
 		}
 		r.mu.Lock()
 		r.events = append(r.events, e)
+		dropped := r.states.observe(e)
 		r.mu.Unlock()
 		h.c.t.Logf("%s: %s", h.Name, describe(e))
+		if dropped != nil {
+			h.c.t.Errorf("%s: %v", h.Name, dropped)
+		}
 		if then != nil {
 			then(e)
 		}

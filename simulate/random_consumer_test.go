@@ -74,12 +74,12 @@ func (w *randomRun) memberConfig(p *runProcess) member.Config {
 		BatchWait: p.tuning.BatchWait, MaxBatch: p.tuning.MaxBatch, Concurrency: p.tuning.Concurrency,
 		BufferBytes: p.tuning.BufferBytes, StallTimeout: p.tuning.StallTimeout, RetryDelays: w.retryDelays(),
 	}
-	if p.kip848 {
+	if !p.canLead() {
 		cfg.GroupProtocol = member.ConsumerProtocol
 	}
-	cfg.AutoBalance = w.balances && !p.kip848 && w.roll(5) > 0
+	cfg.AutoBalance = w.balances && p.canLead() && w.roll(5) > 0
 	cfg.ObserveOnly = cfg.AutoBalance && w.observes && w.roll(2) == 0
-	if w.scrambles && !p.kip848 {
+	if w.scrambles && p.canLead() {
 		w.addCallbacks(&cfg.HooksConfig, cfg.AutoBalance)
 	}
 	if w.byKey {
@@ -131,6 +131,7 @@ func (w *randomRun) run(p *runProcess) {
 		return err
 	})
 	p.member, p.client, p.leading, p.close = m, m.Client(), m.Leading, m.Close
+	p.state = m.State
 	if p.handOver {
 		p.close = m.Stop
 	}

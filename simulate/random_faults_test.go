@@ -16,7 +16,7 @@ import (
 
 // defaultFaults is FAULTS if it is not set. The top of walks.sh describes each name.
 const defaultFaults = "cut,early,late,load,lost,reject,move,slow,mixed,freeze,grow,reconfigure,followers,crashloop," +
-	"delete,latency,bandwidth,busy,overload,drop,rst,clock,subscribe"
+	"delete,latency,bandwidth,busy,overload,drop,rst,clock,subscribe,fallback,session,takeover"
 
 // hostFaults hit the network of one process for d.
 var hostFaults = map[string]func(h *Host, d time.Duration){
@@ -42,6 +42,8 @@ type selection struct {
 	episodes []func(*randomRun)
 
 	mixed      bool // some members use KIP-848, and the group converts between the protocols
+	fallbacks  bool // with mixed, some members are configured for KIP-848, but fall back to the classic protocol
+	delays     bool // candidates use TakeoverDelay
 	resets     bool // the group's offsets are changed while it runs
 	static     bool // some members have an instance id, and restart
 	topics     bool // members differ in their topics, and a restart may change them
@@ -62,6 +64,14 @@ func selectFaults(names string, seed uint64, load workload) (selection, error) {
 			}
 		case "mixed":
 			s.mixed = seed%2 == 0 // the other runs have more rebalances
+		case "fallback":
+			s.fallbacks = seed%4 == 0
+		case "session":
+			if load.kind == "Run" && seed%2 == 0 {
+				s.episodes = append(s.episodes, (*randomRun).changeSession)
+			}
+		case "takeover":
+			s.delays = load.kind == "Elect" && seed%3 != 1
 		case "reset":
 			s.resets = load.kind == "Run"
 		case "reject":

@@ -73,6 +73,7 @@ func (w *randomRun) checkIdle(stopProducing func()) {
 		w.checkHealthy()
 		w.checkHandlers()
 	}
+	w.checkStates()
 	w.checkData()
 	w.checkRule()
 	w.calm = false

@@ -17,8 +17,10 @@ const metadataMaxAge = 5 * time.Minute
 
 // recovery is the time that a group has to become live after the last fault: one session for requests
 // in flight to time out, one for dead members to expire, and one rebalance timeout each for the rebalance
-// in progress and for the two of a cooperative reassignment. Hold adds its time.
-func (w *randomRun) recovery() time.Duration { return 2*w.session + 3*w.rebalance + w.holdFor() }
+// in progress and for the two of a cooperative reassignment. Hold and TakeoverDelay add their time.
+func (w *randomRun) recovery() time.Duration {
+	return 2*w.session + 3*w.rebalance + w.holdFor() + w.takeoverDelay()
+}
 
 // A logEnd is a partition and its high watermark at some time.
 type logEnd struct {
@@ -119,7 +121,7 @@ func (w *randomRun) leaderProblem() string {
 	if slices.ContainsFunc(w.processes, func(p *runProcess) bool { return p.kip848 }) {
 		want = 0 // server-side assignment has no leader
 	}
-	if w.plainLeads() {
+	if w.plainLeads() || w.fallbackLeads() {
 		want = 0
 	}
 	if leading != want {

@@ -30,6 +30,7 @@ type processConfig struct {
 	topics   []string
 	traits   member.Traits
 	kip848   bool
+	fallback bool // it is configured for KIP-848, but uses the classic protocol
 	handOver bool
 	stateful bool // it uses RunPartitions
 	fansOut  bool // its handler produces from child goroutines
@@ -42,6 +43,9 @@ type processConfig struct {
 	observer bool
 }
 
+// canLead reports whether the process may use the options that need ClassicProtocol.
+func (c processConfig) canLead() bool { return !c.kip848 && !c.fallback }
+
 // A runProcess is a process of a randomized run.
 type runProcess struct {
 	processConfig
@@ -50,6 +54,7 @@ type runProcess struct {
 	client     *kgo.Client // nil in an election
 	member     *Member     // with Run
 	controls   *controls
+	state      func() member.State
 	leading    func() bool
 	owns       func(topic string, partition int32) bool
 	close      func(context.Context) error
@@ -77,7 +82,9 @@ func (w *randomRun) newConfig() (config processConfig) {
 	}
 	if w.kind == "Run" {
 		config.kip848 = w.mixed && w.roll(3) == 0
-		config.handOver = !config.kip848 && w.roll(2) == 0
+		mayFallBack := w.mixed && w.fallbacks && !config.kip848 && config.instance == "" // kgo alone misses a static member's new topics
+		config.fallback = mayFallBack && w.roll(2) == 0
+		config.handOver = config.canLead() && w.roll(2) == 0
 		config.tuning = w.drawTuning()
 		config.fansOut = w.forwards && w.styles.IntN(2) == 0
 		config.stateful = w.stored || w.partitions && w.roll(4) > 0
@@ -85,7 +92,7 @@ func (w *randomRun) newConfig() (config processConfig) {
 		if config.stateful {
 			config.startup = w.drawStartup(config)
 		}
-		if w.warm && !config.kip848 && w.roll(5) > 0 {
+		if w.warm && config.canLead() && w.roll(5) > 0 {
 			config.warmUp = w.session / 2 * time.Duration(1+w.roll(4))
 		}
 	}
@@ -166,8 +173,8 @@ func (c processConfig) String() string {
 	if c.topics == nil {
 		return fmt.Sprintf("priority %d, observer %t", c.priority, c.observer)
 	}
-	return fmt.Sprintf("instance %q, topics %v, MaxPartitions %d, KIP-848 %t, HandOver %t, RunPartitions %t, WarmUp %s, child goroutines %t, %+v, %+v, %+v",
-		c.instance, c.topics, c.traits.MaxPartitions, c.kip848, c.handOver, c.stateful, c.warmUp, c.fansOut, c.tuning, c.startup, c.deferral)
+	return fmt.Sprintf("instance %q, topics %v, MaxPartitions %d, KIP-848 %t, fallback %t, HandOver %t, RunPartitions %t, WarmUp %s, child goroutines %t, %+v, %+v, %+v",
+		c.instance, c.topics, c.traits.MaxPartitions, c.kip848, c.fallback, c.handOver, c.stateful, c.warmUp, c.fansOut, c.tuning, c.startup, c.deferral)
 }
 
 // remove takes a process out of the run, and returns a function that shuts it down and waits for that.
@@ -206,9 +213,11 @@ func (w *randomRun) kill(p *runProcess) {
 func (w *randomRun) elect(p *runProcess) {
 	e := p.host.Elect("e", member.ElectionConfig{
 		Priority: p.priority, Observer: p.observer, SessionTimeout: w.session, HeartbeatInterval: w.candidate,
-		OnEvent: func(e member.Event) { w.event(p, e) },
+		TakeoverDelay: w.takeoverDelay(),
+		OnEvent:       func(e member.Event) { w.event(p, e) },
 	})
 	p.leading, p.close = e.Leading, e.Close
+	p.state = e.State
 }
 
 func (w *randomRun) options(p *runProcess) []kgo.Opt {
@@ -222,15 +231,18 @@ func (w *randomRun) options(p *runProcess) []kgo.Opt {
 	if p.rack != "" {
 		options = append(options, kgo.Rack(p.rack), kgo.BalanceRacks())
 	}
+	if p.fallback {
+		options = append(options, withoutKIP848())
+	}
 	return options
 }
 
 func (w *randomRun) hooksConfig(p *runProcess) member.HooksConfig {
 	cfg := member.HooksConfig{Traits: p.traits, OnEvent: func(e member.Event) { w.event(p, e) }}
-	if !p.kip848 {
+	if p.canLead() {
 		cfg.Hold.For = w.holdFor()
 	}
-	if w.data && !p.kip848 {
+	if w.data && p.canLead() {
 		w.exchangeData(p, &cfg)
 	}
 	hooksNeedRacks := w.racks && w.kind == "Hooks" // they have no default assignor
@@ -239,7 +251,7 @@ func (w *randomRun) hooksConfig(p *runProcess) member.HooksConfig {
 	} else if hooksNeedRacks {
 		cfg.Protocols = []member.Protocol{{Assignor: assign.Balanced{ProtocolName: assign.CooperativeSticky().Name(), RacksFirst: true}}}
 	}
-	if w.prefers && !p.kip848 {
+	if w.prefers && p.canLead() {
 		cfg.Protocols = w.preferProtocols()
 	}
 	return cfg
@@ -272,6 +284,7 @@ func (w *randomRun) hook(p *runProcess) {
 	}
 	k := p.host.Hook(cfg, append(w.options(p), kgo.ConsumeTopics(p.topics...))...)
 	p.client, p.leading = k.Client, k.Leading
+	p.state = k.State
 	p.close = func(context.Context) error {
 		k.Hooks.Close()
 		k.Client.Close()

@@ -38,7 +38,7 @@ const (
 func (w *randomRun) drawStartup(config processConfig) (s startup) {
 	if w.roll(2) == 0 {
 		s.StartTimeout = w.session
-		if !config.kip848 && config.tuning.StallTimeout == 0 && w.roll(2) == 0 { // the checks expect no canceled Handle
+		if config.canLead() && config.tuning.StallTimeout == 0 && w.roll(2) == 0 { // the checks expect no canceled Handle
 			s.OnStall = member.StallRelease
 		}
 	}
@@ -205,7 +205,7 @@ func (w *randomRun) rescale() {
 			}
 		} else {
 			config := w.newConfig()
-			if !config.kip848 {
+			if config.canLead() {
 				config.handOver, config.warmUp = true, max(config.warmUp, w.session/2)
 			}
 			w.start(config)

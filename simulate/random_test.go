@@ -103,7 +103,7 @@ type randomRun struct {
 	plainLed   int // rebalances that the plain client led
 
 	elected  *runProcess      // the group leader of the last rebalance
-	leaderID string           // its member ID, in runs with a plain client
+	leaderID string           // its member ID, in runs with a plain client or both protocols
 	noticed  map[string]int32 // by topic, the highest partition that was ever assigned, plus one
 
 	exchanges []exchange      // to be printed
@@ -134,6 +134,7 @@ func TestRandomizedRun(t *testing.T) {
 	setup := Setup{Seed: *seed, Brokers: brokers, Last: 60, Topics: runPartitions, Config: map[string]string{
 		"group.consumer.session.timeout.ms":        fmt.Sprint(pace.session.Milliseconds()),
 		"group.consumer.min.session.timeout.ms":    fmt.Sprint(pace.session.Milliseconds()),
+		"group.consumer.max.session.timeout.ms":    fmt.Sprint(2 * pace.session.Milliseconds()),
 		"group.consumer.heartbeat.interval.ms":     fmt.Sprint(pace.consumer.Milliseconds()),
 		"group.consumer.min.heartbeat.interval.ms": fmt.Sprint(pace.consumer.Milliseconds()),
 	}}

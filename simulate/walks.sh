@@ -21,6 +21,9 @@
 #              crashloop         one of those is killed and restarted repeatedly; elections have observers
 #              delete            in runs with RunPartitions, the group is deleted between two deployments
 #              mixed             with an even seed, some members use KIP-848
+#              fallback          with mixed and a multiple of 4, some members fall back from KIP-848 to classic
+#              session           with mixed, the group's session timeout is raised during a fault, and later restored
+#              takeover          two thirds of the elections use TakeoverDelay
 #              reset             the group's offsets are changed while it runs
 #            and, unless the seed is a multiple of 3, the grey faults:
 #              latency           a process's round trips take up to 800 ms, with jitter
