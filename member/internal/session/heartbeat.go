@@ -27,6 +27,9 @@ func (s *Session) heartbeat(ctx context.Context, suspended error) (sent time.Tim
 	if suspended == nil {
 		return source.Heartbeat(ctx, id)
 	}
+	// Retries can take much longer than a session, and must not hide that handlers are waiting.
+	overdue := time.AfterFunc(s.settings.Session, func() { s.noteConfirmation(ctx, suspended, time.Time{}, context.DeadlineExceeded) })
+	defer overdue.Stop()
 	if sent, result = s.confirm(ctx, source, id, suspended); lease.Accepted(result) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
