@@ -165,23 +165,38 @@ func (p Partition) trendOf(commits Series) trend {
 	return t
 }
 
-// estimatedGrowth does without timestamps. It assumes that the polled arrival rate, less its
-// statistical error, also held earlier. A burst refutes that, because the lag would have been negative.
+// estimatedGrowth does without timestamps. It assumes a constant arrival rate: the polled one, less its
+// statistical error, or else the rate at which the group consumed before it slowed down.
 func (p Partition) estimatedGrowth(commits Series) (Growth, bool) {
-	if p.Ends.rate() == nil {
+	polled := p.Ends.rate()
+	if polled == nil || len(commits) < minCommits {
 		return Growth{}, false
 	}
-	first, last := p.Ends[0], p.Ends.last()
-	arrived := float64(max(last.Offset-first.Offset, 0))
-	rate := (arrived - 2*math.Sqrt(arrived)) / last.At.Sub(first.At).Seconds()
+	polledFor := p.Ends.last().At.Sub(p.Ends[0].At)
+	margin := 2 * math.Sqrt(*polled/polledFor.Seconds())
+	if growth, grows := p.growthAt(*polled-margin, commits); grows {
+		growth.arriving = *polled
+		return growth, true
+	}
+	former := commits[:len(commits)/3].rate()
+	if former == nil || *former > *polled+margin { // the traffic may have fallen too
+		return Growth{}, false
+	}
+	growth, grows := p.growthAt(*former, commits)
+	hasSlowed := growth.handled < *former*(1-rateTolerance)
+	return growth, grows && hasSlowed
+}
+
+// growthAt reports whether the lag would have grown at a constant arrival rate. The rate of a burst
+// yields no growth, because the lag would have been negative shortly before.
+func (p Partition) growthAt(rate float64, commits Series) (Growth, bool) {
+	now := p.Ends.last()
 	var t trend
 	for _, c := range commits {
-		end := last.Offset - int64(rate*last.At.Sub(c.At).Seconds())
+		end := now.Offset - int64(rate*now.At.Sub(c.At).Seconds())
 		t = append(t, position{at: c.At, committed: c.Offset, end: max(end, c.Offset)})
 	}
 	growth, grows := t.growth()
-	isLasting := grows && growth.Span >= 2*LastingGrowth
-	growth.arriving = *p.Ends.rate()
 	growth.IsConfirmed = false
-	return growth, isLasting
+	return growth, grows && growth.Span >= 2*LastingGrowth
 }

@@ -1,6 +1,7 @@
 package pace
 
 import (
+	"slices"
 	"testing"
 	"time"
 )
@@ -72,6 +73,38 @@ func TestMeasureWithoutTimestamps(t *testing.T) {
 	p.Commits = nil
 	if got := Measure(p); got.State != Unknown || got.Handled != nil {
 		t.Errorf("without commits: got %+v, want neither a state nor a handled rate", got)
+	}
+}
+
+func TestMeasureFindsGrowthInUnevenSamples(t *testing.T) {
+	// The log end is known for every commit of the last minute, but for few before it.
+	p := observe(1, linear(100), linear(50))
+	p.EarlierEnds = slices.DeleteFunc(p.EarlierEnds, func(end Point) bool {
+		return end.At.Before(at(540)) && end.At.Second() != 0
+	})
+	if got := Measure(p).State; got != Behind {
+		t.Errorf("got %s, want %s", got, Behind)
+	}
+}
+
+func TestMeasureFindsASlowdownWithoutTimestamps(t *testing.T) {
+	halved := func(rate, second int64) curve {
+		return func(s int64) int64 { return rate * (s + min(s, second)) / 2 }
+	}
+	for _, test := range []struct {
+		name           string
+		end, committed curve
+		want           bool
+	}{
+		{"too few arrivals for a precise rate", linear(2), halved(2, 400), true},
+		{"a steady delay", func(s int64) int64 { return 2 * (s + 90) }, linear(2), false},
+		{"the traffic fell too", func(s int64) int64 { return 2000 + halved(20, 300)(s) }, halved(20, 400), false},
+	} {
+		p := observe(5, test.end, test.committed)
+		p.EarlierEnds = nil
+		if got := Measure(p).State; (got == Behind) != test.want {
+			t.Errorf("%s: got %s, want behind to be %t", test.name, got, test.want)
+		}
 	}
 }
 

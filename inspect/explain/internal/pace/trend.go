@@ -95,8 +95,22 @@ func (t trend) meanLag() float64 {
 // oscillates reports whether the rise from the first position to the last hardly shows in the mean lag.
 // With even growth, the two halves differ by half of the rise.
 func (t trend) oscillates() bool {
-	middle := len(t) / 2
-	return t[middle:].meanLag()-t[:middle].meanLag() < float64(t.rise())/4
+	spaced := t.spaced()
+	middle := len(spaced) / 2
+	return spaced[middle:].meanLag()-spaced[:middle].meanLag() < float64(t.rise())/4
+}
+
+// spaced omits positions in quick succession. Polling yields one for every commit, and these would
+// outweigh the few earlier ones.
+func (t trend) spaced() trend {
+	const maxSteps = 32
+	kept := trend{t[0]}
+	for _, p := range t[1:] {
+		if p.at.Sub(kept.last().at) >= t.span()/maxSteps {
+			kept = append(kept, p)
+		}
+	}
+	return kept
 }
 
 // largestFall returns the most lag that the group has worked off.
