@@ -104,6 +104,6 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 	answer.ClusterID = facts.clusterID
 	answer.Data = facts.diagnose()
 	answer.missing(facts.errors()...)
-	answer.warn(facts.warnings()...)
+	answer.warn(withoutContraryAdvice(facts.warnings(), answer.Data)...)
 	return answer, nil
 }

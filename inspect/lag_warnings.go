@@ -97,9 +97,12 @@ func markUnsubscribed(group *Group) []Problem {
 	for _, topic := range wire.SortedKeys(lags) {
 		warnings = append(warnings, Problem{
 			Code: CodeTopicUnsubscribed, Target: group.Group,
-			Message: fmt.Sprintf("the group %q has a lag of %d in the topic %q, to which none of its members subscribes; if that is intended, preview the deletion of its offsets: groupctl %s",
+			Message: fmt.Sprintf("the group %q has a lag of %d in the topic %q, to which none of its members subscribes"+deletionAdvice+"%s",
 				group.Group, lags[topic], topic, shell.OfGroup("delete-offsets", group.Group, "--topic", topic)),
 		})
 	}
 	return warnings
 }
+
+// deletionAdvice precedes the command at the end of a [CodeTopicUnsubscribed] warning.
+const deletionAdvice = "; if that is intended, preview the deletion of its offsets: groupctl "

@@ -54,6 +54,12 @@ func diagnose(t *testing.T, g *group) explain.Diagnosis {
 			t.Fatalf("%+v: got the errors %v and %v, want none", g.scenario, err, answer.Errors)
 		}
 		diagnosis = answer.Data
+		isAbandoned := diagnosis.Verdicts[0].Cause == explain.AbandonedTopic
+		for _, w := range answer.Warnings {
+			if isAbandoned && strings.Contains(w.Message, "delete-offsets") {
+				t.Errorf("got the warning %q, want no advice to delete an abandoned topic's offsets", w.Message)
+			}
+		}
 	})
 	return diagnosis
 }
