@@ -162,7 +162,7 @@ func TestCallSizesGrowOnlyForTheWrappersFixedTime(t *testing.T) {
 		fixed, perRecord time.Duration // from the fourth call on
 		longest          int
 	}{
-		"time per record": {perRecord: 50 * time.Millisecond, longest: 10},
+		"time per record": {perRecord: 100 * time.Millisecond, longest: 10},
 		"fixed time":      {fixed: 400 * time.Millisecond, longest: 80},
 		"StallTimeout":    {cfg: member.Config{StallTimeout: 4850 * time.Millisecond}, fixed: 400 * time.Millisecond, longest: 40},
 	} {
