@@ -34,7 +34,7 @@ type series struct {
 
 func (s *series) extend(n int) error {
 	for len(s.runs) < n && s.err == nil {
-		r, err := s.version.run(s.seed)
+		r, err := s.version.run(s.seed, len(s.runs))
 		s.err = err
 		if err == nil {
 			s.traits = r.Traits

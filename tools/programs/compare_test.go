@@ -9,10 +9,8 @@ import (
 
 // scripted returns a version whose runs have the given results in turn. A nil result fails.
 func scripted(name string, runs ...measurements) version {
-	next := 0
-	return version{name: name, run: func(int) (result, error) {
-		run := runs[next%len(runs)]
-		next++
+	return version{name: name, run: func(_, repeat int) (result, error) {
+		run := runs[repeat%len(runs)]
 		if run == nil {
 			return result{}, errors.New("a row was lost")
 		}

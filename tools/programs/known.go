@@ -79,6 +79,36 @@ var known = []difference{
 		programs: "style=.*sink policy=(skip|dead-letter)-all fault=(outage|shard-down)",
 	},
 	{
+		sentence: "If the wrapper fails in such a call, the retry is short and uses no attempt.",
+		releases: []string{v050},
+		measures: []measureName{duplicates},
+		programs: "style=checkpointed-each timeout=10s fault=slowdowns",
+	},
+	{
+		sentence: "A wrapped `Each` gets longer calls if the wrapper takes time of its own, so that it keeps up.",
+		releases: []string{v050},
+		measures: []measureName{duplicates, deadLettered}, // the latter because it reaches more records
+		programs: "style=.*-each fault=flaky",
+	},
+	{
+		sentence: "A `Sink` halves a failed write down to single records, and logs its failed writes.",
+		releases: []string{v050},
+		measures: []measureName{unready}, // a bad record is found, and stops its partition
+		programs: "style=.*sink policy=stop-partition fault=.*-bad-rows fault=quota",
+	},
+	{
+		sentence: "A failed batch is now searched by halves instead of record by record.",
+		releases: []string{v050},
+		measures: []measureName{duplicates},
+		programs: "style=defer fault=many-bad-rows",
+	},
+	{
+		sentence: "A `Sink` halves a failed write down to single records, and logs its failed writes.",
+		releases: []string{v050},
+		measures: []measureName{wait, writes},
+		programs: "style=.*sink fault=late-rows",
+	},
+	{
 		sentence: "If a handler filters records before a `Sink`, those that precede a bad one can be written twice.",
 		releases: []string{v050},
 		measures: []measureName{duplicates},

@@ -22,7 +22,7 @@ type measure struct {
 	name   measureName
 	factor float64
 	slack  float64
-	isCost bool // it may grow if records wait clearly less in return
+	isCost bool // it may grow if the run achieves more in return
 }
 
 var measures = []measure{
@@ -40,7 +40,7 @@ var measures = []measure{
 func (m measure) isWorse(runs, others []measurements) bool {
 	for _, run := range runs {
 		for _, other := range others {
-			paysOff := m.isCost && other[wait]-run[wait] > max(15, other[wait]/4)
+			paysOff := m.isCost && achievesMore(run, other)
 			limit := m.factor*float64(other[m.name]) + m.slack
 			if paysOff || float64(run[m.name]) <= limit {
 				return false
@@ -48,6 +48,11 @@ func (m measure) isWorse(runs, others []measurements) bool {
 		}
 	}
 	return true
+}
+
+func achievesMore(run, other measurements) bool {
+	isClearlyFaster := other[wait]-run[wait] > max(15, other[wait]/4)
+	return isClearlyFaster || run[ended] < other[ended]
 }
 
 // worseMeasures returns the measures in which runs are worse than others.

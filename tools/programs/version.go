@@ -22,7 +22,7 @@ const (
 // A version is the programs, built against a release or the checkout.
 type version struct {
 	name string
-	run  func(seed int) (result, error)
+	run  func(seed, repeat int) (result, error)
 }
 
 // A result is the output of one run.
@@ -44,7 +44,7 @@ func build(ctx context.Context, root, scratch, name string) (version, error) {
 	if err != nil {
 		return version{}, fmt.Errorf("building the programs against %s: %w", name, err)
 	}
-	run := func(seed int) (result, error) { return runProgram(ctx, binary, seed) }
+	run := func(seed, repeat int) (result, error) { return runProgram(ctx, binary, seed, repeat) }
 	return version{name: name, run: run}, nil
 }
 
@@ -71,8 +71,8 @@ func unpack(ctx context.Context, root, release, dir string) error {
 	return err
 }
 
-func runProgram(ctx context.Context, binary string, seed int) (result, error) {
-	output, err := command(ctx, binary, "-test.run=^TestProgram$", "-test.cpu=1", "-test.timeout=5m", "-seed", strconv.Itoa(seed))
+func runProgram(ctx context.Context, binary string, seed, repeat int) (result, error) {
+	output, err := command(ctx, binary, "-test.run=^TestProgram$", "-test.cpu=1", "-test.timeout=5m", "-seed", strconv.Itoa(seed), "-repeat", strconv.Itoa(repeat))
 	if err != nil {
 		return result{}, err
 	}

@@ -19,8 +19,9 @@ import (
 )
 
 var (
-	seedFlag = flag.Uint64("seed", 1, "the seed of TestProgram")
-	logFlag  = flag.Bool("log", false, "print its writes and the members' log")
+	seedFlag   = flag.Uint64("seed", 1, "the seed of TestProgram")
+	repeatFlag = flag.Uint64("repeat", 0, "varies which writes of a flaky destination fail")
+	logFlag    = flag.Bool("log", false, "print its writes and the members' log")
 )
 
 const (
@@ -32,8 +33,9 @@ const (
 
 // TestProgram prints the line that tools/programs reads.
 func TestProgram(t *testing.T) {
-	random := rand.New(rand.NewPCG(*seedFlag, 0))
-	line, err := json.Marshal(execute(t, draw(random), random, nil))
+	p := draw(rand.New(rand.NewPCG(*seedFlag, 0)))
+	luck := rand.New(rand.NewPCG(*seedFlag, *repeatFlag+1))
+	line, err := json.Marshal(execute(t, p, luck, nil))
 	if err != nil {
 		t.Fatal(err)
 	}
