@@ -7,6 +7,8 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/member/internal/ballot"
@@ -54,8 +56,9 @@ func Elect(name string, cfg ElectionConfig) (*Election, error) {
 		return nil, err
 	}
 	emitter := newEmitter(events.Config{Name: "election", Logger: cfg.Logger}, cfg.OnEvent)
+	watch := newContextWatch(cfg.Client, emitter)
 	e, err := election.Start(election.Config{
-		Client:        cfg.Client,
+		Client:        append(slices.Clone(cfg.Client), kgo.WithHooks(watch)),
 		Settings:      kgox.Settings{Group: name, Session: cfg.SessionTimeout, Rebalance: cfg.RebalanceTimeout, Heartbeat: cfg.HeartbeatInterval},
 		Candidate:     ballot.Candidate{Standing: !cfg.Observer, Priority: cfg.Priority, TakesOver: !cfg.NoTakeover, Payload: slices.Clone(cfg.Payload)},
 		TakeoverDelay: cfg.TakeoverDelay, Lead: leadFunc(cfg.Lead), Events: emitter, Panicked: panicked,

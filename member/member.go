@@ -52,7 +52,8 @@ type Member struct {
 
 	client       *kgo.Client        // nil if New failed
 	cancelClient context.CancelFunc // cancels all of its requests for good
-	ready        chan struct{}      // closed when New has finished; kgo's callbacks wait for it
+	contextWatch *contextWatch
+	ready        chan struct{} // closed when New has finished; kgo's callbacks wait for it
 
 	background     sync.WaitGroup
 	stopBackground context.CancelFunc
@@ -150,6 +151,10 @@ func (m *Member) Client() *kgo.Client { return m.client }
 // attempts. It writes the output of the remaining input record by record, with
 // acks=all, on connections of its own. If a record is rejected there too, the
 // input's error is [Permanent].
+//
+// If an output topic is deleted and recreated, writes fail with UNKNOWN_TOPIC_ID
+// for a few seconds, until the member has confirmed the new ID. These failures use
+// no attempt. Failures while the topic does not exist do.
 //
 // Produce returns an error, and writes nothing, if it is called elsewhere, the
 // call is canceled, [Progress] has marked the input, or a record is nil. In a

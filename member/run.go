@@ -305,6 +305,7 @@ func (m *Member) leave() (joining bool) {
 		releaseInstance := m.releaseInstance
 		m.mu.Unlock()
 		joining = m.session.Leave(m.budget.ForLeave(), releaseInstance, m.revokeAll)
+		m.contextWatch.end()
 	})
 	return joining
 }

@@ -130,18 +130,22 @@ func OffsetsFetchedIn(opts []kgo.Opt) fetchedFunc {
 	return nil
 }
 
+// ContextIn returns the context of kgo.WithContext in opts, or context.Background.
+func ContextIn(opts []kgo.Opt) context.Context {
+	ctx := context.Background()
+	for _, opt := range opts {
+		if OptionName(opt) == "WithContext" {
+			ctx = cmp.Or(ValueOf[context.Context](opt, kgo.WithContext), ctx)
+		}
+	}
+	return ctx
+}
+
 // WithCancel returns opts with a client context that cancel cancels. It derives from the context
 // in opts, if there is one.
 func WithCancel(opts []kgo.Opt) (_ []kgo.Opt, cancel context.CancelFunc) {
-	parent := context.Background()
-	others := slices.DeleteFunc(slices.Clone(opts), func(opt kgo.Opt) bool {
-		given := OptionName(opt) == "WithContext"
-		if given {
-			parent = cmp.Or(ValueOf[context.Context](opt, kgo.WithContext), parent)
-		}
-		return given
-	})
-	ctx, cancel := context.WithCancel(parent)
+	others := slices.DeleteFunc(slices.Clone(opts), func(opt kgo.Opt) bool { return OptionName(opt) == "WithContext" })
+	ctx, cancel := context.WithCancel(ContextIn(opts))
 	return append([]kgo.Opt{kgo.WithContext(ctx)}, others...), cancel
 }
 

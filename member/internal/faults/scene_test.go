@@ -155,7 +155,7 @@ func (s *scene) startHooks() (stop func()) {
 }
 
 func (s *scene) startElection() (stop func()) {
-	e, err := member.Elect("g", member.ElectionConfig{Client: s.Client(), Lead: s.cfg.Lead, OnEvent: s.cfg.OnEvent, Logger: s.cfg.Logger})
+	e, err := member.Elect("g", member.ElectionConfig{Client: s.cfg.Client, Lead: s.cfg.Lead, OnEvent: s.cfg.OnEvent, Logger: s.cfg.Logger})
 	if err != nil {
 		s.t.Fatal(err)
 	}
