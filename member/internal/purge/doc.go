@@ -8,7 +8,10 @@
 //  1. A record fails with UNKNOWN_TOPIC_ID.
 //  2. A later record, the probe, fails likewise before it reaches a partition's buffer. So kgo itself has seen
 //     another ID, and nobody has purged the topic since (TestKgoRefusesARecreatedTopicBeforePartitioning).
-//  3. A broker confirms that the topic exists, with an ID that the client has not written to.
+//  3. A broker confirms that the topic exists, with another ID than kgo knew at its first write.
 //
 // Any record that reaches a partition's buffer ends the suspicion.
+//
+// Before Kafka 4.1, writes name their topic, so the new topic may already hold some of the client's sequence numbers.
+// The producer epoch is therefore bumped before each purge. If that fails, the topic is not purged.
 package purge

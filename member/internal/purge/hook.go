@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/request"
@@ -123,6 +124,9 @@ func (h *Hook) check(topic string) {
 	id, err := request.TopicID(client.Context(), h.channel, topic)
 	if written, _ := h.writtenIDs.Load(topic); err == nil && written == id {
 		err = errSameID
+	}
+	if err == nil {
+		err = kgox.BumpProducerEpoch(client)
 	}
 	isStillRefused := slices.Contains(h.refusedTopics(), topic) // the user may have purged it meanwhile
 	if !isStillRefused || client.Context().Err() != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/sideclient"
@@ -32,11 +33,11 @@ type fixture struct {
 }
 
 // withFixture also checks that every acknowledged record was stored.
-func withFixture(t *testing.T, test func(*fixture)) {
+func withFixture(t *testing.T, test func(*fixture), opts ...kgo.Opt) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		hook := new(Hook)
 		f := &fixture{t: t, Cluster: kafkatest.NewCluster(t, kfake.SeedTopics(1, "t"))}
-		f.client = f.NewClient(t, kgo.WithHooks(hook))
+		f.client = f.NewClient(t, append(opts, kgo.WithHooks(hook))...)
 		hook.Attach(channel.For(f.client, kgox.Settings{Session: 10 * time.Second}), events.New(events.Config{Logger: slog.New(slog.DiscardHandler)}))
 		test(f)
 		if stored := f.PartitionInfo("t", 0).HighWatermark; stored != f.acknowledged {
@@ -85,6 +86,30 @@ func TestPurgeFollowsEachRecreation(t *testing.T) {
 			f.write(kerr.UnknownTopicID, kerr.UnknownTopicID, nil, nil)
 		}
 	})
+}
+
+// Before Kafka 4.1, writes name their topic, so they reach the new one until kgo refreshes its metadata.
+func TestPurgeLosesNothingAfterWritesToTheNewTopic(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.reject(kerr.InvalidRecord) // so that kgo knows the old ID, and the sequence still starts at 0
+		leader := f.LeaderFor("t", 0)
+		f.recreate()
+		if err := f.MoveTopicPartition("t", 0, leader); err != nil { // another leader would cause a refresh
+			f.t.Fatal(err)
+		}
+		f.write(nil, nil)
+		f.client.ForceMetadataRefresh()
+		time.Sleep(time.Second)
+		f.write(kerr.UnknownTopicID, kerr.UnknownTopicID, nil, nil, nil)
+	}, kgo.MaxVersions(kversion.V3_9_0()))
+}
+
+func TestPurgeWorksWithoutIdempotence(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.write(nil)
+		f.recreate()
+		f.write(kerr.UnknownTopicID, kerr.UnknownTopicID, nil)
+	}, kgo.DisableIdempotentWrite())
 }
 
 func TestPurgeNeedsNoEarlierWrite(t *testing.T) {
