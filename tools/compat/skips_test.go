@@ -66,7 +66,7 @@ func TestSkipsOfBehaviorNeedTheUnreleasedSection(t *testing.T) {
 func readEntry(t *testing.T, changelog, entry string) error {
 	root := t.TempDir()
 	err := errors.Join(
-		writeFile(filepath.Join(root, "CHANGELOG.md"), []byte(sampleChangelog), 0o644),
+		writeFile(filepath.Join(root, "CHANGELOG.md"), []byte(changelog), 0o644),
 		writeFile(filepath.Join(root, skipFile), []byte("assign TestChanged "+entry), 0o644),
 	)
 	if err != nil {
