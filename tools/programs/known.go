@@ -32,7 +32,7 @@ const (
 var known = []difference{
 	{
 		sentence: "Without that mark, a sink whose `OnFailure` dead-letters every error now moves more good records in an outage.",
-		releases: []string{v060},
+		releases: []string{v050, v060},
 		measures: []measureName{deadLettered, calls, writes},
 		programs: "style=.*sink policy=dead-letter-all fault=(outage|shard-down)",
 	},
@@ -67,6 +67,18 @@ var known = []difference{
 		programs: "style=.*-each concurrency=2 policy=.*-all fault=shard-down",
 	},
 	{
+		sentence: "While failed records are dead-lettered or moved to a retry topic, a sink waits only 100 ms between its writes.",
+		releases: []string{v060},
+		measures: []measureName{ended}, // an unmarked rate limit uses up the attempts
+		programs: "style=.*sink policy=stop-in-outage fault=quota fault=bad-run",
+	},
+	{
+		sentence: "If only some of the writes fail, retried records can therefore reach `OnFailure` sooner.",
+		releases: []string{v060},
+		measures: []measureName{unready},
+		programs: "style=.*sink retry-topic=true policy=stop-partition fault=bad-run",
+	},
+	{
 		sentence: "If only some of the writes fail, retried records can therefore reach `OnFailure` sooner.",
 		releases: []string{v060},
 		measures: []measureName{skipped},
@@ -95,6 +107,12 @@ var known = []difference{
 		releases: []string{v050},
 		measures: []measureName{unready}, // a bad record is found, and stops its partition
 		programs: "style=.*sink policy=stop-partition fault=.*-bad-rows fault=quota",
+	},
+	{
+		sentence: "A wrapped `Each` gets longer calls if the wrapper takes time of its own, so that it keeps up.",
+		releases: []string{v050},
+		measures: []measureName{unready}, // a retry waits longer for its turn
+		programs: "style=checkpointed-each concurrency=2 partitions=24",
 	},
 	{
 		sentence: "A failed batch is now searched by halves instead of record by record.",
