@@ -27,8 +27,8 @@
 //
 // # Outages
 //
-// After an error that is marked with member.Unavailable, the sink waits and repeats the same write. Nothing else
-// learns of it, so none of the following applies. Without a mark, the sink has to guess:
+// After an error that is marked with member.Unavailable, the sink waits and repeats the same write. None of the
+// following applies to it. Without a mark, the sink has to guess:
 //
 //  1. A backoff begins when two records of a lane have failed alone, and ends with the next successful write. It
 //     holds back that lane and the retried one. Its writes are single records, of one partition after another.
@@ -43,9 +43,9 @@
 // # Rate limits
 //
 // Halving would spend a rate limit on ever smaller writes. The sink suspects one when waiting has helped. It then
-// returns to whole batches, and if one fails, writes its first record alone. If that fails too, failed writes are repeated whole
-// for some seconds before they are halved or count as an attempt. If the repeats do not help, or single records
-// succeed, the suspicion is refuted for a while, so that bad records cost little waiting.
+// returns to whole batches, and if one fails, writes its first record alone. If that fails too, failed writes are
+// repeated whole for some seconds before they are halved or count as an attempt. If the repeats do not help, or
+// single records succeed, the suspicion is refuted for a while, so that bad records cost little waiting.
 //
 // Judge any change of these rules with `make compare-releases`.
 //
