@@ -79,6 +79,7 @@ unit: ## all tests that need no Kafka
 	@scripts/gotest.sh -cpu 1 $(TAGS) -timeout 20m ./member ./...
 	@for plugin in $(PLUGINS); do ( echo "$$plugin:" && cd $$plugin && ../../scripts/gotest.sh -cpu 1 $(TAGS) ./... ) || exit 1; done
 	@echo tools: && cd tools && ../scripts/gotest.sh ./...
+	@echo bench: && cd bench && ../scripts/gotest.sh ./sidebyside ./peers
 	@echo integration: && cd integration && ../scripts/gotest.sh $$(go list ./... | grep /integration/)
 
 SMOKE := '^TestSmoke$$'
@@ -211,7 +212,7 @@ bench-transact: ## transact.Run compared with kgo's GroupTransactSession (13 min
 # Setups to measure alone, such as "groupkit,kgo".
 SETUPS ?=
 
-bench-deploy: ## deploy downtime compared with kgo, Java and sarama, and with state to load (45 minutes); SETUPS=groupkit,kgo selects setups, and REPEAT=deploy, crash or coordinator measures that five times
+bench-deploy: ## deploy downtime compared with kgo, Java and sarama, and with state to load (5 minutes per setup); SETUPS=groupkit,kgo selects setups, and REPEAT=deploy, crash or coordinator measures that five times
 	scripts/debian-packages.sh mvn=maven 'javac=openjdk-17-jdk-headless|openjdk-21-jdk-headless'
 	go -C integration build -o $(BIN)/deploy ./deploy
 	cd integration && ./engine.sh run -- $(BIN)/deploy -setups '$(SETUPS)' -repeat '$(REPEAT)'

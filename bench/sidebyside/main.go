@@ -9,8 +9,8 @@
 // Times cover only the assignment, from the assignor's native input in memory to its native output.
 // For kgo, sarama and Java this includes decoding owned partitions from the members' user data.
 // Except for the first call, times are the median of 15 runs after one warm-up. In Java they are the
-// median of seven, after 15 warm-ups from scratch and three in each later step. Slow assignors get
-// ten seconds per step.
+// median of seven, after 15 warm-ups from scratch and three in each later step. No repetition starts after
+// the first ten seconds of a step, and the -cut flag limits a single assignment.
 //
 // "One leaves" and "one joins" start from the assignor's own initial assignment. In "ten restart", the
 // members rejoin with new IDs. Assignors that ignore weights run only from scratch in the weighted
@@ -82,7 +82,7 @@ func main() {
 	worker := flag.Bool("worker", false, "solve problems from standard input (used internally to run peers)")
 	quick := flag.Bool("quick", false, "run at a tenth of the size (at most 3 minutes) and print the report instead of updating RESULTS.md")
 	limit := flag.Duration("limit", 44*time.Minute, "time limit for the whole run")
-	cutOff := flag.Duration("cut", defaultCutOff, "time limit for one peer on one problem")
+	cutOff := flag.Duration("cut", defaultCutOff, "time limit for one assignment")
 	render := flag.Bool("render", false, "regenerate RESULTS.md from the last run")
 	var only part
 	flag.StringVar(&only.peers, "peers", "", "measure only peers that match this regular expression, and keep the other results")
@@ -234,7 +234,7 @@ func noteSlow(slow map[string]string, s scenario, c contestant, first measuremen
 	switch {
 	case c.byWeight || s.Mixed || s.Weights != nil:
 	case first.NotMeasured != "":
-		slow[c.Name] = "not run: ignores weights, and returned no plan with equal weights"
+		slow[c.Name] = "not run: ignores weights, so see equal weights"
 	case first.Median > l.cutOff/4:
 		slow[c.Name] = "not run: ignores weights, and took " + duration(first.Median) + " with equal weights"
 	}

@@ -70,7 +70,7 @@ type measurement struct {
 // limits bound a run.
 type limits struct {
 	deadline time.Time     // for the whole run
-	cutOff   time.Duration // for one problem
+	cutOff   time.Duration // for one assignment
 	repeat   int
 	budget   time.Duration // for repetitions of one step
 	log      func(format string, args ...any)
@@ -230,20 +230,22 @@ func (r *runner) roll(ctx context.Context) (measurement, error) {
 
 // solve sends a problem to the contestant, and enforces the time limits.
 func (r *runner) solve(ctx context.Context, p wire.Problem) (wire.Result, error) {
-	cutOff := min(r.cutOff, time.Until(r.deadline))
-	if cutOff <= 0 {
+	// The last repetition starts within the budget, and gets the whole cut-off.
+	allowed := time.Duration(p.BudgetMillis)*time.Millisecond + r.cutOff
+	timeout := min(allowed, time.Until(r.deadline))
+	if timeout <= 0 {
 		return wire.Result{}, errors.New("not run: the run's time limit was reached")
 	}
-	ctx, cancel := context.WithTimeout(ctx, cutOff)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	results, err := r.planner.Ask(ctx, p)
 	switch {
 	case err == nil:
 		return results[0], nil
-	case ctx.Err() != nil && cutOff < r.cutOff:
+	case ctx.Err() != nil && timeout < allowed:
 		return wire.Result{}, errors.New("not finished: the run's time limit was reached")
 	case ctx.Err() != nil:
-		return wire.Result{}, fmt.Errorf("cut off after %.0f s", cutOff.Seconds())
+		return wire.Result{}, fmt.Errorf("cut off after %.0f s", r.cutOff.Seconds())
 	case errors.Is(err, io.EOF):
 		return wire.Result{}, errors.New("its process exited, probably out of memory")
 	}
