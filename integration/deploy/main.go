@@ -18,7 +18,8 @@
 //   - coordinator: the coordinator's broker, which hosts none of the topic's partitions, is killed.
 //     broker.session.timeout.ms is 5 s.
 //
-// Some setups run three at a time (see trials), which adds about 0.1 s to their waits.
+// Each setup runs alone, once the machine is idle; only the two stateful setups run side by side. All clients have
+// the same session timeout, fetch wait and commit interval.
 //
 // Single runs vary, and -repeat measures five. For example, in a coordinator failure, a classic kgo member drops
 // its partitions if it dials the dead broker twice in a row. That is a matter of chance, which tuning does not change.
@@ -106,18 +107,12 @@ func compareStateless(ctx context.Context, setups []setup, repeat disruption) (e
 	if repeat != "" {
 		runs, measured = 5, []disruption{repeat}
 	}
-	for _, together := range slices.Repeat(trials, runs) {
-		chosen := slices.DeleteFunc(slices.Clone(together), func(s setup) bool {
-			return !slices.ContainsFunc(setups, func(wanted setup) bool { return wanted.Name == s.Name })
-		})
-		if len(chosen) == 0 {
-			continue
-		}
-		more, err := try(ctx, c, chosen, measured)
+	for _, s := range slices.Repeat(setups, runs) {
+		r, err := try(ctx, c, s, measured)
 		if err != nil {
-			return err
+			return fmt.Errorf("%s: %w", s.Name, err)
 		}
-		results = append(results, more...)
+		results = append(results, r)
 	}
 	if repeat != "" {
 		fmt.Println(repeatedTable(results, repeat))

@@ -11,9 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/IBM/sarama"
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/groupkit/groupkit/integration/internal/peers"
 	"github.com/groupkit/groupkit/member"
 )
@@ -27,50 +24,47 @@ type setup struct {
 	stateful bool // it loads state for each partition, and runs in the stateful scenario
 }
 
-const javaCooperative = "partition.assignment.strategy=org.apache.kafka.clients.consumer.CooperativeStickyAssignor"
+var (
+	usual  = tuning{}
+	tuned  = tuning{heartbeat: 100 * time.Millisecond} // notices a rebalance quickly
+	static = tuning{static: true}
+	kip848 = tuning{kip848: true}
+)
 
-// trials lists the setups without state. Those of one trial run concurrently, so that comparable setups see the
-// same machine noise. Java runs alone, because a starting JVM delays every other process on two cores. So do the
-// setups whose waits are so short that the noise would dominate them.
-var trials = [][]setup{
-	{
-		{Name: "groupkit", run: runGroupkit(func(seat, *member.Config) {})},
-		{Name: "kgo", run: runClient()},
-		{Name: "sarama", run: func(ctx context.Context, s seat) error { return runSarama(ctx, s, peers.SaramaConfig()) }},
-	},
-	{{Name: "Java", java: func(seat) []string { return []string{javaCooperative} }}},
-	{{Name: "groupkit HandOver", run: runGroupkit(func(s seat, config *member.Config) {
-		config.HandOver = true
-		config.Client = append(config.Client, kgo.InstanceID(s.Name))
-	})}},
-	{{Name: "kgo tuned", run: tuning{}.runClient}},
-	{{Name: "sarama tuned", run: tuning{}.runSarama}},
-	{{Name: "Java tuned", java: tuning{}.java}},
-	{
-		{Name: "groupkit static", run: runGroupkit(func(s seat, config *member.Config) {
-			config.Client = append(config.Client, kgo.InstanceID(s.Name))
-		})},
-		{Name: "kgo tuned static", run: tuning{static: true}.runClient},
-		{Name: "sarama tuned static", run: tuning{static: true}.runSarama},
-	},
-	{{Name: "Java tuned static", java: tuning{static: true}.java}},
-	{
-		{Name: "groupkit Hold", run: runGroupkit(func(s seat, config *member.Config) {
-			config.Hold = member.Hold{For: time.Minute, Label: "pod"}
-			config.Traits = member.Traits{Labels: map[string]string{"pod": s.Name}}
-		})},
-		{Name: "groupkit KIP-848", run: runGroupkit(func(_ seat, config *member.Config) {
-			config.GroupProtocol = member.ConsumerProtocol
-		})},
-		{Name: "kgo KIP-848", run: runClient(kgo.ServerSideBalancer())},
-	},
-	{{Name: "Java KIP-848", java: func(seat) []string { return []string{"group.protocol=consumer"} }}},
+// setups with the same tuning are comparable.
+var setups = []setup{
+	{Name: "groupkit", run: usual.groupkit()},
+	{Name: "groupkit HandOver", run: usual.groupkit(handOver)},
+	{Name: "groupkit Hold", run: usual.groupkit(hold)},
+	{Name: "kgo", run: usual.kgo},
+	{Name: "sarama", run: usual.sarama},
+	{Name: "Java", java: usual.java},
+
+	{Name: "groupkit tuned", run: tuned.groupkit()},
+	{Name: "kgo tuned", run: tuned.kgo},
+	{Name: "sarama tuned", run: tuned.sarama},
+	{Name: "Java tuned", java: tuned.java},
+
+	{Name: "groupkit static", run: static.groupkit()},
+	{Name: "groupkit static HandOver", run: static.groupkit(handOver)},
+	{Name: "kgo static", run: static.kgo},
+	{Name: "sarama static", run: static.sarama},
+	{Name: "Java static", java: static.java},
+
+	{Name: "groupkit KIP-848", run: kip848.groupkit()},
+	{Name: "kgo KIP-848", run: kip848.kgo},
+	{Name: "Java KIP-848", java: kip848.java},
+
+	{Name: "groupkit WarmUp", run: runWarmUp, stateful: true},
+	{Name: "kgo stateful", run: runLoadingClient, stateful: true},
 }
 
-var setups = append(slices.Concat(trials...),
-	setup{Name: "groupkit WarmUp", run: runWarmUp, stateful: true},
-	setup{Name: "kgo stateful", run: runLoadingClient, stateful: true},
-)
+func handOver(_ seat, config *member.Config) { config.HandOver = true }
+
+func hold(s seat, config *member.Config) {
+	config.Hold = member.Hold{For: time.Minute, Label: "pod"}
+	config.Traits = member.Traits{Labels: map[string]string{"pod": s.Name}}
+}
 
 // choose returns the setups with the given comma-separated names, or all.
 func choose(names string) ([]setup, error) {
@@ -109,44 +103,4 @@ func (setup setup) command(s seat) (*exec.Cmd, error) {
 	command := exec.Command(self)
 	command.Env = append(os.Environ(), memberVariable+"="+string(text))
 	return command, nil
-}
-
-func runGroupkit(configure func(seat, *member.Config)) func(context.Context, seat) error {
-	return func(ctx context.Context, s seat) error {
-		config := member.Config{
-			Group: s.Group, Topics: []string{s.Topic},
-			Client: []kgo.Opt{kgo.SeedBrokers(s.Seeds...)},
-		}
-		configure(s, &config)
-		m, err := member.New(config)
-		if err != nil {
-			return err
-		}
-		return m.RunUntil(ctx, member.Each(func(_ context.Context, record *kgo.Record) error {
-			handle(record.Partition, record.Offset)
-			return nil
-		}))
-	}
-}
-
-// runClient consumes with a kgo client and its defaults: cooperative-sticky, and commits every 5 s,
-// when partitions are revoked, and when it leaves.
-func runClient(more ...kgo.Opt) func(context.Context, seat) error {
-	return func(ctx context.Context, s seat) error {
-		client, err := kgo.NewClient(append([]kgo.Opt{
-			kgo.SeedBrokers(s.Seeds...), kgo.ConsumerGroup(s.Group), kgo.ConsumeTopics(s.Topic),
-		}, more...)...)
-		if err != nil {
-			return err
-		}
-		defer client.Close()
-		for ctx.Err() == nil {
-			client.PollFetches(ctx).EachRecord(func(record *kgo.Record) { handle(record.Partition, record.Offset) })
-		}
-		return nil
-	}
-}
-
-func runSarama(ctx context.Context, s seat, config *sarama.Config) error {
-	return peers.RunSarama(ctx, config, s.Seeds, s.Group, s.Topic, func(m *sarama.ConsumerMessage) { handle(m.Partition, m.Offset) })
 }

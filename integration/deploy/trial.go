@@ -56,7 +56,7 @@ type impact struct {
 	Waits ledger.Waits // of all records, without a cut-off
 }
 
-// A trial measures several setups concurrently, each in its own group on the same topic.
+// A trial has a topic, and a group on it for each setup.
 type trial struct {
 	cluster     *cluster.Cluster
 	client      *kgo.Client
@@ -70,22 +70,20 @@ func newTrial(c *cluster.Cluster, client *kgo.Client) *trial {
 	return &trial{cluster: c, client: client, topic: fmt.Sprintf("deploy-%d", time.Now().UnixNano()), writes: ledger.NewWrites(partitions)}
 }
 
-func (t *trial) impact(g *group, s ledger.Span) impact {
-	return impact{Cost: g.handlings.Cost(t.writes, s), Waits: g.handlings.WaitsSoFar(t.writes, s)}
-}
-
-// try measures the setups.
-func try(ctx context.Context, c *cluster.Cluster, setups []setup, measured []disruption) ([]result, error) {
+// try measures a stateless setup.
+func try(ctx context.Context, c *cluster.Cluster, s setup, measured []disruption) (result, error) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Seeds()...))
 	if err != nil {
-		return nil, err
+		return result{}, err
 	}
 	defer client.Close()
 	t := newTrial(c, client)
-	if err := t.prepare(ctx, setups); err != nil {
-		return nil, err
+	if err := t.prepare(ctx, []setup{s}); err != nil {
+		return result{}, err
 	}
-	return t.run(ctx, measured)
+	g := t.groups[0]
+	impacts, err := t.run(ctx, g, measured)
+	return result{Setup: s.Name, Impacts: impacts}, errors.Join(err, g.stop())
 }
 
 // prepare creates the topic on one broker, and picks groups that another broker coordinates.
@@ -107,67 +105,57 @@ func (t *trial) prepare(ctx context.Context, setups []setup) error {
 	return createTopic(ctx, t.client, t.topic, others[0])
 }
 
-func (t *trial) run(ctx context.Context, measured []disruption) (results []result, err error) {
-	defer func() {
-		for _, g := range t.groups {
-			err = errors.Join(err, g.stop())
-		}
-	}()
+func (t *trial) run(ctx context.Context, g *group, measured []disruption) (map[disruption]impact, error) {
 	for i := range members {
-		for _, g := range t.groups {
-			if err := g.start(i, time.Second); err != nil {
-				return nil, err
-			}
+		if err := g.start(i, time.Second); err != nil {
+			return nil, err
 		}
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
 	var writing sync.WaitGroup
 	defer writing.Wait()
 	defer cancel(nil)
 	writing.Go(func() { cancel(write(ctx, t.cluster.Seeds(), t.topic, t.writes)) })
-	if err := t.settle(ctx, t.groups...); err != nil {
+	if err := t.settle(ctx, g); err != nil {
 		return nil, err
 	}
-	if err := t.awaitIdle(ctx); err != nil {
+	if err := t.awaitIdle(ctx, g); err != nil {
 		return nil, err
 	}
-	results = make([]result, len(t.groups))
-	for i, g := range t.groups {
-		results[i] = result{g.setup.Name, make(map[disruption]impact)}
-	}
+	impacts := make(map[disruption]impact)
 	for _, d := range measured {
-		costs, err := t.disrupt(ctx, d)
+		cost, err := t.disrupt(ctx, g, d)
 		if err != nil {
 			return nil, err
 		}
-		for i := range results {
-			results[i].Impacts[d] = costs[i]
-		}
-		if err := t.settle(ctx, t.groups...); err != nil {
+		log.Printf("%s, %s: %+v", g.setup.Name, d, cost)
+		impacts[d] = cost
+		if err := t.settle(ctx, g); err != nil {
 			return nil, err
 		}
 	}
 	cancel(nil)
 	writing.Wait()
 	time.Sleep(2 * time.Second)
-	for _, g := range t.groups {
-		if missing := g.handlings.Missing(t.writes, time.Now()); missing > 0 {
-			return nil, fmt.Errorf("%s did not handle %d records", g.setup.Name, missing)
-		}
+	if missing := g.handlings.Missing(t.writes, time.Now()); missing > 0 {
+		return nil, fmt.Errorf("%d records were not handled", missing)
 	}
-	return results, nil
+	return impacts, nil
 }
 
-// disrupt returns the impact of d on each group.
-func (t *trial) disrupt(ctx context.Context, d disruption) ([]impact, error) {
+// disrupt returns the impact of d on a group.
+func (t *trial) disrupt(ctx context.Context, g *group, d disruption) (impact, error) {
 	switch d {
 	case aDeploy:
-		return t.each(ctx, (members+1)*restartInterval, deploy)
+		return t.measure(ctx, g, (members+1)*restartInterval, deploy)
 	case aCrash:
-		return t.each(ctx, crashDuration, crash)
+		return t.measure(ctx, g, crashDuration, crash)
 	}
-	return t.loseCoordinator(ctx)
+	cost, err := t.measure(ctx, g, coordinatorOutage, t.killCoordinator)
+	if err != nil {
+		return impact{}, err
+	}
+	return cost, t.cluster.Restart(ctx, t.coordinator)
 }
 
 // restartSeconds are the intervals of a deploy. With a constant interval, every restart would come at the same
@@ -195,55 +183,26 @@ func crash(_ context.Context, g *group) error {
 	return g.start(victim, restartGap)
 }
 
-// loseCoordinator kills the coordinator of all groups, and restarts it.
-func (t *trial) loseCoordinator(ctx context.Context) (costs []impact, err error) {
-	s := ledger.Span{From: time.Now()}
-	s.To = s.From.Add(coordinatorOutage)
-	if err := t.cluster.Kill(ctx, t.coordinator); err != nil {
-		return nil, err
-	}
-	if err := pause(ctx, time.Until(s.To)+2*ledger.Noticeable); err != nil {
-		return nil, err
-	}
-	for i, g := range t.groups {
-		costs = append(costs, t.impact(g, s))
-		log.Printf("%s: %+v", g.setup.Name, costs[i])
-	}
-	return costs, t.cluster.Restart(ctx, t.coordinator)
+func (t *trial) killCoordinator(ctx context.Context, _ *group) error {
+	return t.cluster.Kill(ctx, t.coordinator)
 }
 
-// each applies a disruption to every group and measures it for the same duration. The groups are
-// staggered, so that they interfere less.
-func (t *trial) each(ctx context.Context, lasts time.Duration, do func(context.Context, *group) error) ([]impact, error) {
-	costs, errs := make([]impact, len(t.groups)), make([]error, len(t.groups))
-	var doing sync.WaitGroup
-	for i, g := range t.groups {
-		doing.Go(func() {
-			errs[i] = func() error {
-				if err := pause(ctx, time.Duration(i)*restartInterval/time.Duration(len(t.groups))); err != nil {
-					return err
-				}
-				s := ledger.Span{From: time.Now()}
-				s.To = s.From.Add(lasts)
-				if err := do(ctx, g); err != nil {
-					return fmt.Errorf("%s: %w", g.setup.Name, err)
-				}
-				if err := pause(ctx, time.Until(s.To)+2*ledger.Noticeable); err != nil {
-					return err
-				}
-				costs[i] = t.impact(g, s)
-				log.Printf("%s: %+v", g.setup.Name, costs[i])
-				return nil
-			}()
-		})
+// measure applies a disruption, and returns its impact within the given duration.
+func (t *trial) measure(ctx context.Context, g *group, lasts time.Duration, apply func(context.Context, *group) error) (impact, error) {
+	s := ledger.Span{From: time.Now()}
+	s.To = s.From.Add(lasts)
+	if err := apply(ctx, g); err != nil {
+		return impact{}, err
 	}
-	doing.Wait()
-	return costs, errors.Join(errs...)
+	if err := pause(ctx, time.Until(s.To)+2*ledger.Noticeable); err != nil {
+		return impact{}, err
+	}
+	return impact{Cost: g.handlings.Cost(t.writes, s), Waits: g.handlings.WaitsSoFar(t.writes, s)}, nil
 }
 
 // awaitIdle waits until records are handled promptly without any disruption. Otherwise other programs
 // are loading the machine, and would distort the results.
-func (t *trial) awaitIdle(ctx context.Context) error {
+func (t *trial) awaitIdle(ctx context.Context, g *group) error {
 	const window, most = 10 * time.Second, 0.001 // the fraction of all partitions' time
 	for deadline := time.Now().Add(idleTimeout); ; {
 		s := ledger.Span{From: time.Now()}
@@ -251,33 +210,29 @@ func (t *trial) awaitIdle(ctx context.Context) error {
 		if err := pause(ctx, window+2*ledger.Noticeable); err != nil {
 			return err
 		}
-		worst := 0.0
-		for _, g := range t.groups {
-			worst = max(worst, g.handlings.Cost(t.writes, s).Waited.Seconds()/(partitions*window.Seconds()))
-		}
-		if worst <= most {
+		waiting := g.handlings.Cost(t.writes, s).Waited.Seconds() / (partitions * window.Seconds())
+		if waiting <= most {
 			return nil
 		}
 		if time.Now().After(deadline) {
-			return fmt.Errorf("the machine is too busy: records wait %.1f %% of the time without any disruption; retry on an idle machine", 100*worst)
+			return fmt.Errorf("the machine is too busy: records wait %.1f %% of the time without any disruption; retry on an idle machine", 100*waiting)
 		}
-		log.Printf("the machine is busy: records wait %.1f %% of the time without any disruption", 100*worst)
+		log.Printf("the machine is busy: records wait %.1f %% of the time without any disruption", 100*waiting)
 	}
 }
 
-// settle waits until the groups handle all partitions.
-func (t *trial) settle(ctx context.Context, groups ...*group) error {
+// settle waits until the group handles all partitions.
+func (t *trial) settle(ctx context.Context, g *group) error {
 	deadline := time.Now().Add(settleTimeout)
 	for {
 		if err := pause(ctx, 3*time.Second); err != nil {
 			return err
 		}
-		unsettled := slices.IndexFunc(groups, func(g *group) bool { return !g.settled(t.writes) })
-		if unsettled < 0 {
+		if g.settled(t.writes) {
 			return nil
 		}
 		if time.Now().After(deadline) {
-			return fmt.Errorf("%s does not handle all partitions after %s", groups[unsettled].setup.Name, settleTimeout)
+			return fmt.Errorf("the group does not handle all partitions after %s", settleTimeout)
 		}
 	}
 }
