@@ -37,9 +37,11 @@ func (s *Session) Leave(timeout time.Duration, releaseInstance bool, revoke func
 		defer cancelKgo()
 		kgoErr = s.client.LeaveGroupContext(kgoCtx)
 	}()
-	select {
-	case <-done:
-	case <-time.After(min(leaveGrace, timeout/4)):
+	if s.isInContact() {
+		select {
+		case <-done:
+		case <-time.After(min(leaveGrace, timeout/4)):
+		}
 	}
 	revoke()
 
