@@ -19,7 +19,9 @@ func (RackSticky) Assign(g assign.Group) (assign.Plan, error) {
 	g.Members = slices.Clone(g.Members)
 	for i := range g.Members {
 		m := &g.Members[i]
-		m.Capacity, m.MaxPartitions, m.MaxWeight = 0, 0, 0
+		m.Capacity = 0
+		m.MaxPartitions = 0
+		m.MaxWeight = 0
 	}
 	g.Topics = slices.Clone(g.Topics)
 	for i := range g.Topics {
