@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/testutil/greynet"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -52,52 +54,79 @@ func TestFencingTokensOfAGroupThatWasEmptyBetweenProtocols(t *testing.T) {
 // moves before the following rebalance. The new coordinator considers the group stable.
 func TestTheCoordinatorMovesAsAGroupGoesBackToTheClassicProtocol(t *testing.T) {
 	// syncsLate delays the response to the nth JoinGroup from now.
-	syncsLate := func(h *Host, nth *atomic.Int32) func(member.Event) {
-		return func(e member.Event) {
-			if e.Kind == member.EventJoining && nth.Add(-1) == 0 {
+	syncsLate := func(h *Host, nth int32) {
+		var joins atomic.Int32
+		h.OnRequest(func(_ *greynet.Conn, key kmsg.Key) {
+			if key == kmsg.JoinGroup && joins.Add(1) == nth {
 				h.Down.Hold(10 * time.Second)
 			}
-		}
+		})
 	}
 	kip848 := member.Config{GroupProtocol: member.ConsumerProtocol}
+	fallback := member.Config{GroupProtocol: member.ConsumerProtocol, Client: []kgo.Opt{withoutKIP848()}}
 
-	t.Run("a new member takes nothing that another still has", func(t *testing.T) {
-		simulate(t, Setup{Topics: map[string]int32{"t": 6}}, func(t *T, c *Cluster) {
-			c.Produce("t", time.Second)
-			last := c.Host("kip848").Join(kip848, nil)
-			time.Sleep(10 * time.Second)
-			a := c.Host("a").Join(member.Config{}, Work(time.Hour))
-			time.Sleep(time.Minute)
-			a.host.Cut(20 * time.Second)
-			var nth atomic.Int32
-			nth.Store(2) // the first JoinGroup only returns the member ID
-			h := c.Host("b")
-			b := h.Join(member.Config{HooksConfig: member.HooksConfig{OnEvent: syncsLate(h, &nth)}}, Work(time.Second))
-			time.Sleep(time.Second)
-			last.host.closed(last.Close)
-			c.Move(0, 0)
-			time.Sleep(2 * time.Minute)
-			if len(a.Partitions()) != 3 || len(b.Partitions()) != 3 || a.Leading() == b.Leading() {
-				t.Errorf("a is %s with %d partitions and b is %s with %d, want one leader and 3 partitions each", a.State(), len(a.Partitions()), b.State(), len(b.Partitions()))
-			}
+	for name, test := range map[string]struct{ owner, joiner member.Config }{
+		"classic members":      {},
+		"the owner fell back":  {owner: fallback},
+		"the joiner fell back": {joiner: fallback},
+		"both fell back":       {owner: fallback, joiner: fallback},
+	} {
+		t.Run("a new member takes nothing that another still has/"+name, func(t *testing.T) {
+			simulate(t, Setup{Topics: map[string]int32{"t": 6}}, func(t *T, c *Cluster) {
+				c.Produce("t", time.Second)
+				last := c.Host("kip848").Join(kip848, nil)
+				time.Sleep(10 * time.Second)
+				a := c.Host("a").Join(test.owner, Work(time.Hour))
+				time.Sleep(time.Minute)
+				a.host.Cut(20 * time.Second)
+				h := c.Host("b")
+				syncsLate(h, 2) // the first JoinGroup only returns the member ID
+				b := h.Join(test.joiner, Work(time.Second))
+				time.Sleep(time.Second)
+				last.host.closed(last.Close)
+				c.Move(0, 0)
+				time.Sleep(2 * time.Minute)
+				if len(a.Partitions()) != 3 || len(b.Partitions()) != 3 {
+					t.Errorf("a has %d partitions and b has %d, want 3 each", len(a.Partitions()), len(b.Partitions()))
+				}
+				bothCanLead := test.owner.GroupProtocol == member.ClassicProtocol && test.joiner.GroupProtocol == member.ClassicProtocol
+				if bothCanLead && a.Leading() == b.Leading() {
+					t.Errorf("a is %s and b is %s, want one leader", a.State(), b.State())
+				}
+			})
 		})
-	})
+	}
+
+	// downgrade lets the last KIP-848 member leave while the host's client rejoins.
+	downgrade := func(c *Cluster, last *Member, h *Host, client *kgo.Client) {
+		time.Sleep(10 * time.Second) // a later JoinGroup would need a new connection
+		syncsLate(h, 1)
+		client.ForceRebalance()
+		time.Sleep(time.Second)
+		last.host.closed(last.Close)
+		c.Move(0, 0)
+		time.Sleep(2 * time.Minute)
+	}
 	t.Run("somebody leads, and each partition has a member", func(t *testing.T) {
 		simulate(t, Setup{}, func(t *T, c *Cluster) {
 			last := c.Host("kip848").Join(kip848, nil)
 			time.Sleep(10 * time.Second)
-			var nth atomic.Int32
 			h := c.Host("a")
-			a := h.Hook(member.HooksConfig{OnEvent: syncsLate(h, &nth)})
-			time.Sleep(10 * time.Second) // a later JoinGroup would need a new connection
-			nth.Store(1)
-			a.Client.ForceRebalance()
-			time.Sleep(time.Second)
-			last.host.closed(last.Close)
-			c.Move(0, 0)
-			time.Sleep(2 * time.Minute)
+			a := h.Hook(member.HooksConfig{})
+			downgrade(c, last, h, a.Client)
 			if !a.Leading() || len(owned(a)) != 4 {
 				t.Errorf("a is %s with the partitions %v, want it to lead and own all 4", a.State(), owned(a))
+			}
+		})
+	})
+	t.Run("each partition has a member after a fallback", func(t *testing.T) {
+		simulate(t, Setup{}, func(t *T, c *Cluster) {
+			last := c.Host("kip848").Join(kip848, nil)
+			time.Sleep(10 * time.Second)
+			a := c.Host("a").Join(fallback, nil)
+			downgrade(c, last, a.host, a.Client())
+			if got := len(a.Partitions()); got != 4 {
+				t.Errorf("a has %d partitions, want all 4", got)
 			}
 		})
 	})

@@ -196,7 +196,9 @@ func (g *Group) dropLeftovers(assigned map[string][]int32) bool {
 	s := g.settings
 	had := g.conversion.joinedWith
 	trusted := g.membership.trusted
-	accept := g.cfg.Owner == nil || g.leading != nil || g.conversion.otherClients || g.conversion.drops >= maxDrops
+	byBroker := g.events.Membership().State().AssignedByBroker()
+	byOtherClient := g.conversion.otherClients && !byBroker
+	accept := g.cfg.Owner == nil || g.leading != nil || byOtherClient || g.conversion.drops >= maxDrops
 	g.mu.Unlock()
 	if client == nil || accept || groupmeta.Subset(groupmeta.List(assigned), had) {
 		return false
@@ -206,7 +208,7 @@ func (g *Group) dropLeftovers(assigned map[string][]int32) bool {
 	}
 	ctx, cancel := context.WithTimeout(g.ctx, s.Session/3)
 	defer cancel()
-	if !g.mayBeLeftOver(ctx) {
+	if !g.mayBeLeftOver(ctx, byBroker) {
 		return false
 	}
 	for topic, partitions := range assigned {
@@ -220,10 +222,13 @@ func (g *Group) dropLeftovers(assigned map[string][]int32) bool {
 
 // mayBeLeftOver returns false if the group is server-side, if another client may have led it, or if the
 // coordinator rejects the requests.
-func (g *Group) mayBeLeftOver(ctx context.Context) bool {
+func (g *Group) mayBeLeftOver(ctx context.Context, byBroker bool) bool {
 	var group *kmsg.DescribeGroupsResponseGroup
 	_, serverSide, err := request.ProbeGroup(ctx, g.channel.Load().Coordinator(channel.Normal))
 	if err == nil && !serverSide {
+		if byBroker {
+			return true
+		}
 		group, err = request.DescribeGroup(ctx, g.channel.Load())
 	}
 	g.mu.Lock()

@@ -54,6 +54,9 @@ func (s State) MayBeReadmitted(generation int32) bool {
 	return s.JoinedAs == Converted || !sawEachGeneration
 }
 
+// AssignedByBroker reports whether a classic member's last JoinGroup response named no leader.
+func (s State) AssignedByBroker() bool { return s.Protocol != Consumer && s.JoinedAs == Converted }
+
 // A Tracker owns a State. It is safe for concurrent use, and the zero value is ready to use.
 type Tracker struct {
 	mu    sync.Mutex

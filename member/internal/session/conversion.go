@@ -47,9 +47,7 @@ func (s *Session) WatchRevocation(lost func(cause error)) (stop func()) {
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		for xtime.Sleep(ctx, s.settings.Heartbeat) {
-			probe, cancel := context.WithTimeout(ctx, s.settings.Session/3)
-			_, serverSide, err := request.ProbeGroup(probe, s.cfg.Channel.Coordinator(channel.Normal))
-			cancel()
+			serverSide, err := s.probeGroup(ctx)
 			if err == nil && serverSide != state.JoinedAs.ServerSide() {
 				s.membership.SetGroupType(serverSide)
 				lost(errConverted)
@@ -61,4 +59,11 @@ func (s *Session) WatchRevocation(lost func(cause error)) (stop func()) {
 		cancel()
 		watching.Wait()
 	}
+}
+
+func (s *Session) probeGroup(ctx context.Context) (serverSide bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, s.settings.Session/3)
+	defer cancel()
+	_, serverSide, err = request.ProbeGroup(ctx, s.cfg.Channel.Coordinator(channel.Normal))
+	return serverSide, err
 }
