@@ -123,6 +123,24 @@ func TestRacksFirstSurvivesADeploy(t *testing.T) {
 	}
 }
 
+// With -v, this prints the rack locality in docs/reference/benchmarks.md.
+func TestRacksFirstDeploysLikeFranzGo(t *testing.T) {
+	localAfterDeploy := func(name string, a assign.Assignor) int {
+		moves, final := deploy(t, rand.New(rand.NewPCG(1, 1)), a, fleet(12, 5, 24))
+		t.Logf("| %s | %d | %d |", name, final.RackLocal, moves)
+		return final.RackLocal
+	}
+	withRacks := assign.New("kgo", func(g assign.Group) (assign.Plan, error) {
+		return kgoPlan(t, g, kgoRackBalancer(t, g)), nil
+	})
+	plain := localAfterDeploy("`CooperativeSticky`, which ignores racks", assign.CooperativeSticky())
+	ours := localAfterDeploy("`RacksFirst` with `IgnoreTopics`", assign.Balanced{RacksFirst: true, IgnoreTopics: true})
+	theirs := localAfterDeploy("kgo sticky with `BalanceRacks`", withRacks)
+	if ours < theirs || ours <= plain {
+		t.Errorf("got %d local partitions, want at least kgo's %d, and more than %d without racks", ours, theirs, plain)
+	}
+}
+
 func TestRacksFirstHasNoEffectWithUnequalWeights(t *testing.T) {
 	for r := range randomtest.Cases(t, 50) {
 		g := ownedAtRandom(fleet(6, 1, 30))
