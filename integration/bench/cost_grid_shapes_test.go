@@ -13,7 +13,6 @@ type gridShape string
 const (
 	gridSmall   gridShape = "100B-lz4"
 	gridHeaders gridShape = "300B-headers-zstd"
-	gridLarge   gridShape = "1KiB-plain"
 )
 
 var gridShapes = map[gridShape]struct {
@@ -24,7 +23,6 @@ var gridShapes = map[gridShape]struct {
 }{
 	gridSmall:   {8_000_000, 100, nil, kgo.Lz4Compression()},
 	gridHeaders: {3_000_000, 300, []string{"traceparent", "content-type", "source"}, kgo.ZstdCompression()},
-	gridLarge:   {1_500_000, 1024, nil, kgo.NoCompression()},
 }
 
 // fill writes a share of a shape's records, evenly to all partitions.
