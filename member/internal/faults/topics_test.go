@@ -60,6 +60,18 @@ func TestTopicErrorsBeyondFiveAreCounted(t *testing.T) {
 	}
 }
 
+func TestTopicErrorsOmitAuxiliaryTopicsBeforeTheFirstJoin(t *testing.T) {
+	inScene(t, byError, func(t *testing.T, s *scene) {
+		s.cfg.Topics = []string{"absent"}
+		s.cfg.RetryDelays = []time.Duration{time.Minute}
+		m, _ := s.startMember()
+		s.pass(20 * time.Second)
+		if h := m.Health(); strings.Count(h.String(), "correct Config.Topics") != 1 {
+			t.Errorf("got Health %q, want advice only about the configured topic", h)
+		}
+	})
+}
+
 func TestOutputToADeletedTopicReachesOnFailure(t *testing.T) {
 	inScene(t, byError, func(t *testing.T, s *scene) {
 		s.CreateTopic("out", 1)

@@ -51,6 +51,7 @@ func (s *Session) reportObstacles(ctx context.Context) {
 // findObstacle returns why the client cannot try to join, or nil.
 func (s *Session) findObstacle(ctx context.Context) error {
 	topics := s.client.GetConsumeTopics() // they can change at run time
+	topics = slices.DeleteFunc(topics, s.cfg.IsAuxiliary)
 	slices.Sort(topics)
 	patterns := kgox.Value[bool](s.client, kgo.ConsumeRegex)
 	if patterns {
