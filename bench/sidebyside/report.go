@@ -133,7 +133,7 @@ func writeScenario(w io.Writer, seen results, s scenario) {
 		cells = append(cells, c.Name, duration(scratch.Cold))
 		for _, step := range steps {
 			if m := of(step); m != nil {
-				cells = append(cells, duration(m.Median))
+				cells = append(cells, m.timeCell())
 			} else if m := find(seen.Measured, s.Name, c.Name, step); m != nil {
 				cells = append(cells, m.NotMeasured)
 			} else {
@@ -164,6 +164,15 @@ func writeScenario(w io.Writer, seen results, s scenario) {
 		fmt.Fprintf(w, "| %s |\n", strings.Join(cells, " | "))
 	}
 	fmt.Fprintln(w)
+}
+
+// timeCell marks a median of few runs, which may include the warm-up.
+func (m *measurement) timeCell() string {
+	const enough = 3
+	if m.Step != rolling && m.Runs < enough {
+		return duration(m.Median) + " †"
+	}
+	return duration(m.Median)
 }
 
 func each(steps []string, of func(string) *measurement, cell func(*measurement) string) string {

@@ -38,8 +38,8 @@ const (
 	byKeyPartitions  = 3
 	byKeyConcurrency = 100
 	byKeyRecords     = 400_000
-	byKeyKeys        = 10_000
-	byKeyBlocks      = 1 // of four runs
+	byKeyKeys        = 3_333 * byKeyPartitions // a multiple, so that round robin keeps each key in one partition
+	byKeyBlocks      = 1                       // of four runs
 )
 
 // BenchmarkByKeyVersusParallelConsumer compares ByKey with Confluent's Parallel Consumer, on the

@@ -66,7 +66,7 @@ var copiers = []copier{
 	{"kgo", "", func(ctx context.Context, j *copyJob) error {
 		session, err := kgo.NewGroupTransactSession(append(slices.Clone(j.opts),
 			kgo.ConsumerGroup(j.group), kgo.ConsumeTopics(j.from), kgo.TransactionalID(rand.Text()),
-			kgo.HeartbeatInterval(100*time.Millisecond), kgo.FetchMaxWait(500*time.Millisecond),
+			kgo.FetchMaxWait(500*time.Millisecond),
 			kgo.MetadataMinAge(100*time.Millisecond), kgo.MaxBufferedRecords(100_000))...)
 		if err != nil {
 			return err
@@ -122,7 +122,7 @@ func (b *transactBench) newJob(opts ...kgo.Opt) *copyJob {
 	j := &copyJob{group: rand.Text(), from: b.from}
 	j.to, _ = costTopic(b.B, b.cluster, 12)
 	j.opts = append(opts, kgo.SeedBrokers(b.cluster.Seeds()...), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.WithHooks(j),
-		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DisableClientMetrics())
+		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DisableClientMetrics(), kgo.HeartbeatInterval(100*time.Millisecond))
 	return j
 }
 

@@ -83,7 +83,11 @@ func try(ctx context.Context, c *cluster.Cluster, s setup, measured []disruption
 	}
 	g := t.groups[0]
 	impacts, err := t.run(ctx, g, measured)
-	return result{Setup: s.Name, Impacts: impacts}, errors.Join(err, g.stop())
+	if err := errors.Join(err, g.stop()); err != nil {
+		return result{}, err
+	}
+	_, err = kadm.NewClient(client).DeleteTopic(ctx, t.topic) // or later setups would have busier brokers
+	return result{Setup: s.Name, Impacts: impacts}, err
 }
 
 // prepare creates the topic on one broker, and picks groups that another broker coordinates.
@@ -193,6 +197,9 @@ func (t *trial) measure(ctx context.Context, g *group, lasts time.Duration, appl
 	s.To = s.From.Add(lasts)
 	if err := apply(ctx, g); err != nil {
 		return impact{}, err
+	}
+	if now := time.Now(); now.After(s.To) { // slow stops must not hide the last restart
+		s.To = now.Add(restartInterval)
 	}
 	if err := pause(ctx, time.Until(s.To)+2*ledger.Noticeable); err != nil {
 		return impact{}, err

@@ -90,6 +90,9 @@ func (t tuning) sarama(ctx context.Context, s seat) error {
 	config.Consumer.Offsets.AutoCommit.Interval = commitInterval
 	config.Consumer.Group.Session.Timeout = sessionTimeout
 	config.Consumer.Group.Heartbeat.Interval = t.heartbeatInterval()
+	config.Metadata.Retry.Max = int(sessionTimeout / config.Metadata.Retry.Backoff) // so that heartbeats outlast a failover
+	config.Consumer.Group.Rebalance.Retry.Max = config.Metadata.Retry.Max
+	config.Consumer.Group.Rebalance.Retry.Backoff = config.Metadata.Retry.Backoff
 	config.Net.ReadTimeout += config.Consumer.Group.Rebalance.Timeout // a JoinGroup waits for a crashed member's session
 	if t.static {
 		config.Consumer.Group.InstanceId = s.Name

@@ -27,7 +27,7 @@ func RunSarama(ctx context.Context, config *sarama.Config, seeds []string, name,
 	for ctx.Err() == nil {
 		if err := group.Consume(ctx, []string{topic}, saramaHandler(handle)); err != nil && ctx.Err() == nil {
 			log.Printf("sarama: %v", err)
-			time.Sleep(time.Second)
+			time.Sleep(100 * time.Millisecond)
 		}
 	}
 	return group.Close()

@@ -25,6 +25,7 @@ public class Handle {
             .consumer(consumer)
             .ordering(ParallelConsumerOptions.ProcessingOrder.KEY)
             .maxConcurrency(concurrency)
+            .messageBufferSize(10_000) // the default starts at twice the concurrency, and grows slowly
             .build());
     processor.subscribe(List.of(topic));
 
