@@ -224,10 +224,12 @@ func (g *Group) dropLeftovers(assigned map[string][]int32) bool {
 // coordinator rejects the requests.
 func (g *Group) mayBeLeftOver(ctx context.Context, byBroker bool) bool {
 	var group *kmsg.DescribeGroupsResponseGroup
-	_, serverSide, err := request.ProbeGroup(ctx, g.channel.Load().Coordinator(channel.Normal))
+	route := g.channel.Load().Coordinator(channel.Normal)
+	_, serverSide, err := request.ProbeGroup(ctx, route)
 	if err == nil && !serverSide {
 		if byBroker {
-			return true
+			downgraded, err := request.ProbeConversion(ctx, route, true)
+			return downgraded || err != nil
 		}
 		group, err = request.DescribeGroup(ctx, g.channel.Load())
 	}

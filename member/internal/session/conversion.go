@@ -47,9 +47,8 @@ func (s *Session) WatchRevocation(lost func(cause error)) (stop func()) {
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		for xtime.Sleep(ctx, s.settings.Heartbeat) {
-			serverSide, err := s.probeGroup(ctx)
-			if err == nil && serverSide != state.JoinedAs.ServerSide() {
-				s.membership.SetGroupType(serverSide)
+			if converted, _ := s.probeConversion(ctx, state.JoinedAs); converted {
+				s.membership.SetGroupType(!state.JoinedAs.ServerSide())
 				lost(errConverted)
 				return
 			}
@@ -61,9 +60,8 @@ func (s *Session) WatchRevocation(lost func(cause error)) (stop func()) {
 	}
 }
 
-func (s *Session) probeGroup(ctx context.Context) (serverSide bool, err error) {
+func (s *Session) probeConversion(ctx context.Context, from membership.Protocol) (converted bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.settings.Session/3)
 	defer cancel()
-	_, serverSide, err = request.ProbeGroup(ctx, s.cfg.Channel.Coordinator(channel.Normal))
-	return serverSide, err
+	return request.ProbeConversion(ctx, s.cfg.Channel.Coordinator(channel.Normal), from.ServerSide())
 }

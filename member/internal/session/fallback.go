@@ -2,10 +2,9 @@ package session
 
 import (
 	"context"
-	"fmt"
+	"errors"
 
 	"github.com/groupkit/groupkit/internal/xtime"
-	"github.com/groupkit/groupkit/member/internal/lease"
 	"github.com/groupkit/groupkit/member/internal/membership"
 	"github.com/groupkit/groupkit/member/internal/request"
 )
@@ -16,23 +15,35 @@ import (
 // A classic.Group prevents both in its balancer. A KIP-848 member that has fallen back to the classic protocol
 // cannot, because kgo uses KIP-848 only with its own balancers.
 
-var errLeftOver = fmt.Errorf("%w: the group returned to the classic protocol, and others may still own the assigned partitions", lease.ErrLost)
+var errLeftOver = errors.New("the group returned to the classic protocol, and others may still own the assigned partitions")
 
 // CheckNewPartitions returns an error if a member that has fallen back must not start the partitions that it was
 // just assigned. Returned from kgo.OnOffsetsFetched, the error makes kgo drop all partitions and rejoin.
 func (s *Session) CheckNewPartitions(ctx context.Context) error {
 	for s.isConvertedFallback() {
-		serverSide, err := s.probeGroup(ctx)
+		state := s.membership.State()
+		if last := s.leftOver.Load(); last != nil && last.Synced == state.Synced {
+			return nil // rejoining has changed nothing, so the probe is wrong about this broker
+		}
+		downgraded, err := s.probeConversion(ctx, membership.Converted)
 		switch {
-		case serverSide || request.IsRejected(err):
-			return nil
-		case err == nil:
+		case downgraded:
+			s.leftOver.Store(&state)
 			return errLeftOver
+		case err == nil || request.IsRejected(err):
+			return nil
 		case !xtime.Sleep(ctx, s.settings.Heartbeat):
 			return ctx.Err()
 		}
 	}
 	return nil
+}
+
+// HasRejectedAssignment reports whether CheckNewPartitions has failed for the current assignment. kgo then reports
+// a loss, but the member is still in its group and can commit.
+func (s *Session) HasRejectedAssignment() bool {
+	rejected := s.leftOver.Load()
+	return rejected != nil && *rejected == s.membership.State()
 }
 
 // rejoinAfterDowngrade triggers a rebalance if the group has returned to the classic protocol without one.
@@ -42,8 +53,8 @@ func (s *Session) rejoinAfterDowngrade(ctx context.Context) {
 		if !s.isConvertedFallback() || before.Phase != membership.Settled {
 			continue
 		}
-		serverSide, err := s.probeGroup(ctx)
-		if err == nil && !serverSide && s.membership.State() == before {
+		downgraded, _ := s.probeConversion(ctx, membership.Converted)
+		if downgraded && s.membership.State() == before {
 			s.client.ForceRebalance()
 		}
 	}
