@@ -127,7 +127,10 @@ func (t *Topic) commitProgress(ctx context.Context, group string, partition int3
 	if err != nil {
 		return err
 	}
-	if p := stored[partition]; p.next != before.next || p.run != before.run {
+	p := stored[partition]
+	unchanged := p.next == before.next && p.run == before.run
+	repeated := p.next == now.next && p.run == now.run // a response was lost
+	if !unchanged && !repeated {
 		return errConcurrentReplay
 	}
 	offsets := kadm.Offsets{}

@@ -29,6 +29,7 @@ const CodeNotSent inspect.Code = "NOT_SENT"
 // Replay stops early in these cases:
 //
 //   - ctx is canceled. Replay first finishes the current batch.
+//   - A broker that it needs is unavailable for 30 seconds.
 //   - Another replay of the same request is running.
 //   - The destination rejects a record. Use [Request.Skip] to get past it.
 //
@@ -53,7 +54,8 @@ func (t *Topic) Replay(ctx context.Context, plan inspect.Answer[*Replay], rate f
 	// time out, at the risk of duplicates in the next replay.
 	writer := sideclient.NewWriter(t.client, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.AllowIdempotentProduceCancellation())
 	defer writer.Close()
-	s := &sender{t: t, plan: &data, writer: writer, rate: rate, run: rand.Text(), next: time.Now(), matches: data.request.Filter.matcher()}
+	reader := data.log.reader.WithPatience(batchTimeout)
+	s := &sender{t: t, plan: &data, reader: reader, writer: writer, rate: rate, run: rand.Text(), next: time.Now(), matches: data.request.Filter.matcher()}
 	for _, part := range data.log.spans {
 		if err := s.send(ctx, part); err != nil {
 			p := problem.From(err, t.name, fmt.Sprintf("replay all records of %q", t.name), fmt.Sprintf("WRITE on the destination topics, and READ on %q and on the group %q", t.name, data.Progress))

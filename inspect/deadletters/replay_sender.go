@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/inspect/internal/exchange"
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/internal/sideclient"
 	"github.com/groupkit/groupkit/internal/xtime"
@@ -19,14 +20,17 @@ import (
 const (
 	// replayBatch is the maximum number of records between progress commits.
 	replayBatch = 500
-	// batchTimeout bounds writing a batch, and again committing it. Cancellation stops neither.
-	batchTimeout = 30 * time.Second
+	// batchTimeout bounds each of reading, writing and committing a batch, and outlasts a broker's failover.
+	// Cancellation stops only the read.
+	batchTimeout  = 30 * time.Second
+	commitBackoff = 500 * time.Millisecond
 )
 
 // A sender applies a plan, one partition of the dead-letter topic at a time.
 type sender struct {
 	t       *Topic
 	plan    *Replay
+	reader  *rpc.RecordsReader
 	writer  *sideclient.Writer
 	rate    float64
 	run     string    // unique to this replay
@@ -50,7 +54,7 @@ func (s *sender) send(ctx context.Context, part span) error {
 	if s.rate > 0 {
 		limit = min(max(int(s.rate/10), 1), replayBatch)
 	}
-	err := s.plan.log.reader.Read(ctx, rpc.PartitionID{Topic: s.t.name, Partition: part.partition}, part.from, part.to, func(records []*kgo.Record, next int64) error {
+	err := s.reader.Read(ctx, rpc.PartitionID{Topic: s.t.name, Partition: part.partition}, part.from, part.to, func(records []*kgo.Record, next int64) error {
 		var batch []Record
 		for i, r := range records {
 			switch record := Read(r); {
@@ -160,6 +164,9 @@ func (s *sender) commit(ctx context.Context, next int64, sent []int64) error {
 	}
 	slices.Sort(now.ahead)
 	err := s.t.commitProgress(ctx, s.plan.Progress, s.partition, s.done, now)
+	for exchange.IsTransient(err) && xtime.Sleep(ctx, commitBackoff) {
+		err = s.t.commitProgress(ctx, s.plan.Progress, s.partition, s.done, now)
+	}
 	if err == nil {
 		s.done = now
 	}

@@ -2,11 +2,13 @@ package deadletters_test
 
 import (
 	"bytes"
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -135,4 +137,30 @@ func TestTheGroupOfAConnectorCanBeOverridden(t *testing.T) {
 			t.Errorf("with the group: got %+v, %v, want a plan for 1 record", plan.Data, plan.Errors)
 		}
 	})
+}
+
+// The client has groupctl's short retries, and KRaft takes about 10 s to replace a lost broker.
+func TestReplayOutlastsABrokerFailover(t *testing.T) {
+	for _, key := range []kmsg.Key{kmsg.Fetch, kmsg.Produce, kmsg.OffsetFetch, kmsg.OffsetCommit} {
+		for outage, completes := range map[time.Duration]bool{15 * time.Second: true, time.Hour: false} {
+			t.Run(key.Name()+" "+outage.String(), func(t *testing.T) {
+				membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+					b := &billing{client: withDeadLetters(t, kafka, 1, make([][]byte, 3), kgo.RetryTimeout(2*time.Second), kgo.RequestRetries(4))}
+					plan := b.plan(t, deadletters.Request{ToOrigin: true})
+					began := time.Now()
+					kafka.Fake().ControlKey(int16(key), func(kmsg.Request) (kmsg.Response, error, bool) {
+						kafka.Fake().KeepControl()
+						return nil, errors.New("connection closed"), time.Since(began) < outage
+					})
+					answer, err := deadletters.In(b.client, "dead").Replay(t.Context(), plan, 1)
+					if took := time.Since(began); err != nil || answer.Data.Done != completes || took > time.Minute {
+						t.Fatalf("got %v and %v after %s, want Done to be %t within a minute", err, answer.Errors, took, completes)
+					}
+					if completes {
+						expectKeys(t, kafka.Records("orders"), "0", "1", "2")
+					}
+				})
+			})
+		}
+	}
 }

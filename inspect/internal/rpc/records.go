@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/inspect/internal/exchange"
 	"github.com/groupkit/groupkit/internal/xtime"
 )
 
@@ -27,12 +28,20 @@ type RecordsReader struct {
 	cluster  *Cluster
 	inflater kgo.Decompressor
 	leaders  map[string]*TopicLeaders
+	patience time.Duration
 }
 
 // NewRecordsReader returns a reader that starts with the given leaders.
 func (cluster *Cluster) NewRecordsReader(leaders map[string]*TopicLeaders) (*RecordsReader, error) {
 	inflater, err := newInflater(MaxBatchBytes)
-	return &RecordsReader{cluster, inflater, leaders}, err
+	return &RecordsReader{cluster: cluster, inflater: inflater, leaders: leaders}, err
+}
+
+// WithPatience returns a reader that retries transient errors for at least d.
+func (r *RecordsReader) WithPatience(d time.Duration) *RecordsReader {
+	patient := *r
+	patient.patience = d
+	return &patient
 }
 
 // Read passes the records in [at, end) to visit, in order. next is the offset to resume from. It
@@ -44,6 +53,7 @@ func (cluster *Cluster) NewRecordsReader(leaders map[string]*TopicLeaders) (*Rec
 // returns the error of visit, or the last error after readAttempts consecutive failures.
 func (r *RecordsReader) Read(ctx context.Context, p PartitionID, at, end int64, visit func(records []*kgo.Record, next int64) error, oversized func(first, next int64)) error {
 	size := recordsBytes
+	progressed := time.Now()
 	for failures := 0; at < end; {
 		inflater := &fetchInflater{Decompressor: r.inflater}
 		records, next, err := r.fetch(ctx, p, at, size, inflater)
@@ -68,9 +78,13 @@ func (r *RecordsReader) Read(ctx context.Context, p PartitionID, at, end int64, 
 				return err
 			}
 			at, failures = next, 0
+			progressed = time.Now()
 			continue
 		}
-		if failures++; failures == readAttempts || errors.Is(err, kerr.TopicAuthorizationFailed) {
+		failures++
+		mayRecover := exchange.IsTransient(err) && time.Since(progressed) < r.patience
+		exhausted := failures >= readAttempts && !mayRecover
+		if exhausted || errors.Is(err, kerr.TopicAuthorizationFailed) {
 			if err == nil {
 				err = errors.New("the broker returned no records")
 			}
