@@ -3,6 +3,7 @@ package simulate
 import (
 	"context"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -65,11 +66,15 @@ func TestTheCoordinatorMovesAsAGroupGoesBackToTheClassicProtocol(t *testing.T) {
 	kip848 := member.Config{GroupProtocol: member.ConsumerProtocol}
 	fallback := member.Config{GroupProtocol: member.ConsumerProtocol, Client: []kgo.Opt{withoutKIP848()}}
 
-	for name, test := range map[string]struct{ owner, joiner member.Config }{
-		"classic members":      {},
-		"the owner fell back":  {owner: fallback},
-		"the joiner fell back": {joiner: fallback},
-		"both fell back":       {owner: fallback, joiner: fallback},
+	for name, test := range map[string]struct {
+		owner, joiner member.Config
+		rejoins       bool // the joiner, while it fetches its first offsets
+	}{
+		"classic members":                  {},
+		"the owner fell back":              {owner: fallback},
+		"the joiner fell back":             {joiner: fallback},
+		"both fell back":                   {owner: fallback, joiner: fallback},
+		"the joiner fell back and rejoins": {joiner: fallback, rejoins: true},
 	} {
 		t.Run("a new member takes nothing that another still has/"+name, func(t *testing.T) {
 			simulate(t, Setup{Topics: map[string]int32{"t": 6}}, func(t *T, c *Cluster) {
@@ -81,13 +86,31 @@ func TestTheCoordinatorMovesAsAGroupGoesBackToTheClassicProtocol(t *testing.T) {
 				a.host.Cut(20 * time.Second)
 				h := c.Host("b")
 				syncsLate(h, 2) // the first JoinGroup only returns the member ID
+				var dropped atomic.Bool
+				test.joiner.OnEvent = func(e member.Event) {
+					if e.Kind == member.EventLost {
+						dropped.Store(true)
+					}
+				}
 				b := h.Join(test.joiner, Work(time.Second))
 				time.Sleep(time.Second)
+				rejoin := sync.OnceFunc(func() {
+					b.Client().ForceRebalance()
+					time.Sleep(time.Second) // so that kgo cancels this request
+				})
+				h.OnRequest(func(_ *greynet.Conn, key kmsg.Key) {
+					if key == kmsg.OffsetFetch && test.rejoins {
+						rejoin()
+					}
+				})
 				last.host.closed(last.Close)
 				c.Move(0, 0)
 				time.Sleep(2 * time.Minute)
 				if len(a.Partitions()) != 3 || len(b.Partitions()) != 3 {
 					t.Errorf("a has %d partitions and b has %d, want 3 each", len(a.Partitions()), len(b.Partitions()))
+				}
+				if test.rejoins && !dropped.Load() {
+					t.Errorf("b kept the partitions that it had claimed without a check, want them dropped")
 				}
 				bothCanLead := test.owner.GroupProtocol == member.ClassicProtocol && test.joiner.GroupProtocol == member.ClassicProtocol
 				if bothCanLead && a.Leading() == b.Leading() {

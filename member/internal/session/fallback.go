@@ -17,13 +17,21 @@ import (
 
 var errLeftOver = errors.New("the group returned to the classic protocol, and others may still own the assigned partitions")
 
+// NoteNewPartitions records that an assignment has added partitions. A rebalance can interrupt their check,
+// which then has to follow that rebalance.
+func (s *Session) NoteNewPartitions() {
+	if s.isConvertedFallback() {
+		s.unchecked.Store(true)
+	}
+}
+
 // CheckNewPartitions returns an error if a member that has fallen back must not start the partitions that it was
 // just assigned. Returned from kgo.OnOffsetsFetched, the error makes kgo drop all partitions and rejoin.
 func (s *Session) CheckNewPartitions(ctx context.Context) error {
-	for s.isConvertedFallback() {
+	for s.unchecked.Load() {
 		state := s.membership.State()
 		if last := s.leftOver.Load(); last != nil && last.Synced == state.Synced {
-			return nil // rejoining has changed nothing, so the probe is wrong about this broker
+			break // rejoining has changed nothing, so the probe is wrong about this broker
 		}
 		downgraded, err := s.probeConversion(ctx, membership.Converted)
 		switch {
@@ -31,7 +39,7 @@ func (s *Session) CheckNewPartitions(ctx context.Context) error {
 			s.leftOver.Store(&state)
 			return errLeftOver
 		case err == nil || request.IsRejected(err):
-			return nil
+			s.unchecked.Store(false)
 		case !xtime.Sleep(ctx, s.settings.Heartbeat):
 			return ctx.Err()
 		}
