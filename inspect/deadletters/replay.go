@@ -29,12 +29,12 @@ const CodeNotSent inspect.Code = "NOT_SENT"
 // Replay stops early in these cases:
 //
 //   - ctx is canceled. Replay first finishes the current batch.
-//   - A broker that it needs is unavailable for 30 seconds.
+//   - A broker that it needs is unavailable for 30 seconds or more.
 //   - Another replay of the same request is running.
 //   - The destination rejects a record. Use [Request.Skip] to get past it.
 //
 // If Replay stops early, the answer's Errors has [CodeNotSent]. [Replay.Sent] counts the
-// acknowledged records, which the next replay does not send again.
+// acknowledged records, which the next replay does not send again unless their commit has failed.
 //
 // It requires WRITE on the destination topics, READ on the group that stores the progress
 // ([Replay.Progress]), and the ACLs of PlanReplay.

@@ -20,8 +20,8 @@ import (
 const (
 	// replayBatch is the maximum number of records between progress commits.
 	replayBatch = 500
-	// batchTimeout bounds each of reading, writing and committing a batch, and outlasts a broker's failover.
-	// Cancellation stops only the read.
+	// batchTimeout outlasts a broker's failover. It bounds writing a batch, and again committing it.
+	// Cancellation stops neither. A read is retried for at least as long.
 	batchTimeout  = 30 * time.Second
 	commitBackoff = 500 * time.Millisecond
 )

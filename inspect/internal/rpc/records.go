@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/inspect/internal/exchange"
 	"github.com/groupkit/groupkit/internal/xtime"
 )
 
@@ -37,7 +36,7 @@ func (cluster *Cluster) NewRecordsReader(leaders map[string]*TopicLeaders) (*Rec
 	return &RecordsReader{cluster: cluster, inflater: inflater, leaders: leaders}, err
 }
 
-// WithPatience returns a reader that retries transient errors for at least d.
+// WithPatience returns a reader that repeats a failed or empty fetch for at least d.
 func (r *RecordsReader) WithPatience(d time.Duration) *RecordsReader {
 	patient := *r
 	patient.patience = d
@@ -82,8 +81,7 @@ func (r *RecordsReader) Read(ctx context.Context, p PartitionID, at, end int64, 
 			continue
 		}
 		failures++
-		mayRecover := exchange.IsTransient(err) && time.Since(progressed) < r.patience
-		exhausted := failures >= readAttempts && !mayRecover
+		exhausted := failures >= readAttempts && time.Since(progressed) >= r.patience
 		if exhausted || errors.Is(err, kerr.TopicAuthorizationFailed) {
 			if err == nil {
 				err = errors.New("the broker returned no records")
