@@ -78,3 +78,19 @@ func TestFallbackRedeliversNothingInADowngrade(t *testing.T) {
 		}
 	})
 }
+
+// kgo's balancer uses the leader's cached partition counts, which can be kgo.MetadataMaxAge old.
+func TestFallbackLeaderAssignsNewPartitions(t *testing.T) {
+	simulate(t, Setup{Topics: map[string]int32{"t": 4}}, func(t *T, c *Cluster) {
+		first := c.Host("first").Join(member.Config{}, nil)
+		time.Sleep(10 * time.Second)
+		next := c.Host("next").Join(member.Config{GroupProtocol: member.ConsumerProtocol, Client: []kgo.Opt{withoutKIP848()}}, nil)
+		time.Sleep(30 * time.Second)
+		c.SetPartitions("t", 5)
+		first.host.closed(first.Close)
+		time.Sleep(30 * time.Second)
+		if got := len(next.Partitions()); got != 5 {
+			t.Errorf("got %d partitions, want all 5", got)
+		}
+	})
+}
