@@ -37,6 +37,18 @@ var known = []difference{
 		programs: "style=.*sink policy=dead-letter-all fault=(outage|shard-down)",
 	},
 	{
+		sentence: "The same can happen under a rate limit if some records are bad.",
+		releases: []string{v060},
+		measures: []measureName{deadLettered},
+		programs: "style=.*sink policy=dead-letter-all fault=quota fault=.*-bad-rows",
+	},
+	{
+		sentence: "While failed records are dead-lettered or moved to a retry topic, a sink waits only 100 ms between its writes.",
+		releases: []string{v060},
+		measures: []measureName{duplicates}, // it gets past the run, and so reaches more bad rows
+		programs: "style=filtered-sink retry-topic=true fault=bad-run fault=.*-bad-rows",
+	},
+	{
 		sentence: "A sink that skips a run of bad records stays slow, because `Skip` cannot be undone: mark their error as `Permanent`.",
 		releases: []string{v050},
 		measures: []measureName{wait, unready},
