@@ -21,8 +21,8 @@
 // Each setup runs alone, once the machine is idle; only the two stateful setups run side by side. All clients have
 // the same session timeout, fetch wait and commit interval.
 //
-// Single runs vary, and -repeat measures five. For example, in a coordinator failure, a classic kgo member drops
-// its partitions if it dials the dead broker twice in a row. That is a matter of chance, which tuning does not change.
+// Single runs vary, and -repeat measures five. In a coordinator failure, it varies most how many members of a peer
+// drop their partitions.
 package main
 
 import (
