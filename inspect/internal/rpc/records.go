@@ -49,7 +49,7 @@ func (r *RecordsReader) WithPatience(d time.Duration) *RecordsReader {
 // A batch that exceeds MaxBatchBytes is skipped, after a call of oversized with its offsets.
 //
 // Read follows leader changes, and skips to the log start if records are deleted meanwhile. It
-// returns the error of visit, or the last error after readAttempts consecutive failures.
+// returns the error of visit, or the last error once consecutive failures have used readAttempts and the patience.
 func (r *RecordsReader) Read(ctx context.Context, p PartitionID, at, end int64, visit func(records []*kgo.Record, next int64) error, oversized func(first, next int64)) error {
 	size := recordsBytes
 	progressed := time.Now()
