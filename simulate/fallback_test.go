@@ -16,7 +16,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// With these versions, a probe takes every group for a classic one.
+// With these versions, a probe cannot show the group's type.
 func TestFallbackToOldVersionsJoinsAConvertedGroup(t *testing.T) {
 	simulate(t, Setup{Topics: map[string]int32{"t": 6}}, func(t *T, c *Cluster) {
 		c.Produce("t", time.Second)

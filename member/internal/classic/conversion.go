@@ -94,10 +94,12 @@ func (g *Group) probeConversion() <-chan struct{} {
 func (g *Group) probeOnce(s kgox.Settings, probe int) bool {
 	ctx, cancel := context.WithTimeout(g.ctx, s.Session)
 	defer cancel()
-	_, is, err := request.ProbeGroup(ctx, g.channel.Load().Coordinator(channel.Normal))
+	_, groupType, _ := request.ProbeGroup(ctx, g.channel.Load().Coordinator(channel.Normal))
+	known := groupType != request.UnknownType
+	is := groupType == request.ServerSide
 
 	g.mu.Lock()
-	if err != nil { // a Member also knows the type from its JoinGroup response
+	if !known { // a Member also knows the type from its JoinGroup response
 		is = g.isServerSide()
 	}
 	was := g.events.ReportedLeaderless()
@@ -106,7 +108,7 @@ func (g *Group) probeOnce(s kgox.Settings, probe int) bool {
 		g.conversion.unled = true
 		g.conversion.otherClients = false
 	}
-	if !stale && err == nil {
+	if !stale && known {
 		g.events.Membership().SetGroupType(is)
 	}
 	g.mu.Unlock()
@@ -151,8 +153,8 @@ func (g *Group) ensureLeader(foreign bool) {
 	g.background.Go(func() {
 		ctx, cancel := context.WithTimeout(g.ctx, s.Session)
 		defer cancel()
-		coordinator, serverSide, err := request.ProbeGroup(ctx, g.channel.Load().Coordinator(channel.Normal))
-		if err != nil || serverSide {
+		coordinator, groupType, err := request.ProbeGroup(ctx, g.channel.Load().Coordinator(channel.Normal))
+		if err != nil || groupType == request.ServerSide {
 			return
 		}
 		if !foreign && supportsSkipAssignment(ctx, g.channel.Load(), coordinator) {
@@ -224,12 +226,10 @@ func (g *Group) dropLeftovers(assigned map[string][]int32) bool {
 // coordinator rejects the requests.
 func (g *Group) mayBeLeftOver(ctx context.Context, byBroker bool) bool {
 	var group *kmsg.DescribeGroupsResponseGroup
-	route := g.channel.Load().Coordinator(channel.Normal)
-	_, serverSide, err := request.ProbeGroup(ctx, route)
-	if err == nil && !serverSide {
+	_, groupType, err := request.ProbeGroup(ctx, g.channel.Load().Coordinator(channel.Normal))
+	if err == nil && groupType != request.ServerSide {
 		if byBroker {
-			downgraded, err := request.ProbeConversion(ctx, route, true)
-			return downgraded || err != nil
+			return groupType == request.Classic
 		}
 		group, err = request.DescribeGroup(ctx, g.channel.Load())
 	}

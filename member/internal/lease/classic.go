@@ -73,8 +73,8 @@ func (c Classic) isRedpanda() bool {
 }
 
 func (c Classic) isClassicGroup(ctx context.Context) bool {
-	_, serverSide, err := request.ProbeGroup(ctx, c.Route)
-	return err == nil && !serverSide
+	_, groupType, err := request.ProbeGroup(ctx, c.Route)
+	return err == nil && groupType != request.ServerSide // old brokers have only classic groups
 }
 
 func (c Classic) generation() int32 {

@@ -63,5 +63,9 @@ func (s *Session) WatchRevocation(lost func(cause error)) (stop func()) {
 func (s *Session) probeConversion(ctx context.Context, from membership.Protocol) (converted bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.settings.Session/3)
 	defer cancel()
-	return request.ProbeConversion(ctx, s.cfg.Channel.Coordinator(channel.Normal), from.ServerSide())
+	_, groupType, err := request.ProbeGroup(ctx, s.cfg.Channel.Coordinator(channel.Normal))
+	if from.ServerSide() {
+		return groupType == request.Classic, err
+	}
+	return groupType == request.ServerSide, err
 }
