@@ -30,14 +30,14 @@ type byKeyConfig struct {
 	Topic, Group string
 	Concurrency  int
 	Pause        time.Duration // per record
-	Before       int64         // warm-up records for Java's JIT compiler, limited to 5 s
+	Before       int64         // warm-up records for Java's JIT compiler, limited to 20 s
 	Measured     int64         // limited to 10 s
 }
 
 const (
 	byKeyPartitions  = 3
 	byKeyConcurrency = 100
-	byKeyRecords     = 400_000
+	byKeyRecords     = 2_500_000
 	byKeyKeys        = 3_333 * byKeyPartitions // a multiple, so that round robin keeps each key in one partition
 	byKeyBlocks      = 1                       // of four runs
 )
@@ -68,7 +68,7 @@ func BenchmarkByKeyVersusParallelConsumer(b *testing.B) {
 	var table strings.Builder
 	table.WriteString("\n| Handler time | | Parallel Consumer | `ByKey` | Ratio |\n|---|---|---|---|---|\n")
 	for _, pause := range []time.Duration{0, time.Millisecond, 10 * time.Millisecond} {
-		cfg := byKeyConfig{Seeds: c.Seeds(), Topic: topic, Concurrency: byKeyConcurrency, Pause: pause, Before: byKeyRecords / 4, Measured: byKeyRecords / 2}
+		cfg := byKeyConfig{Seeds: c.Seeds(), Topic: topic, Concurrency: byKeyConcurrency, Pause: pause, Before: 1_500_000, Measured: 750_000}
 		sides := costSides{
 			{name: "java", measure: func() costSample { return measureByKey(b, cfg, parallelConsumer) }},
 			{name: "go", measure: func() costSample { return measureByKey(b, cfg, ownBinary) }},
@@ -171,7 +171,7 @@ func handleByKey() {
 		}
 	}
 	await(1, time.Hour)
-	await(cfg.Before, 5*time.Second)
+	await(cfg.Before, 20*time.Second)
 	began, first := time.Now(), handled.Load()
 	await(first+cfg.Measured, 10*time.Second)
 	fmt.Println(time.Since(began).Nanoseconds() / (handled.Load() - first))

@@ -8,7 +8,7 @@ import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 
 /**
  * The Java side of by_key_cost_test.go, with Confluent's Parallel Consumer. Arguments: brokers, topic,
- * group, concurrency, milliseconds per record, warm-up records (limited to 5 s), and measured records
+ * group, concurrency, milliseconds per record, warm-up records (limited to 20 s), and measured records
  * (limited to 10 s). It prints the nanoseconds per record, and exits when its standard input closes.
  */
 public class Handle {
@@ -41,7 +41,7 @@ public class Handle {
       handled.incrementAndGet();
     });
     await(handled, 1, Long.MAX_VALUE);
-    await(handled, before, 5_000);
+    await(handled, before, 20_000);
     long began = System.nanoTime(), first = handled.get();
     await(handled, first + measured, 10_000);
     System.out.println((System.nanoTime() - began) / (handled.get() - first));
