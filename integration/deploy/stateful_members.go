@@ -57,19 +57,41 @@ func (loadedPartition) Close(context.Context, error) error {
 	return nil
 }
 
-// runLoadingClient loads state in OnPartitionsAssigned. Like a Member, it loads, handles and closes
-// partitions in parallel, with a fetch wait of 500 ms and a commit every second. It does not use
-// kgo.BlockRebalanceOnPoll, which would also stop the partitions that stay while others load.
+// A loader keeps each new partition of a kgo client paused while its state loads.
+// It needs no lock, because kgo never runs rebalance callbacks concurrently.
+type loader struct {
+	topic string
+	loads map[int32]*time.Timer
+}
+
+func (l *loader) start(_ context.Context, client *kgo.Client, assigned map[string][]int32) {
+	client.PauseFetchPartitions(assigned)
+	for _, partition := range assigned[l.topic] {
+		l.loads[partition] = time.AfterFunc(loadTime+switchTime, func() {
+			client.ResumeFetchPartitions(map[string][]int32{l.topic: {partition}})
+		})
+	}
+}
+
+func (l *loader) cancel(_ context.Context, _ *kgo.Client, removed map[string][]int32) {
+	for _, partition := range removed[l.topic] {
+		if load := l.loads[partition]; load != nil {
+			load.Stop()
+		}
+	}
+}
+
+// runLoadingClient loads state in the background, so that a load delays no rebalance. Like a Member, it loads,
+// handles and closes partitions in parallel.
 func runLoadingClient(ctx context.Context, s seat) error {
+	state := &loader{topic: s.Topic, loads: make(map[int32]*time.Timer)}
 	client, err := kgo.NewClient(
 		kgo.SeedBrokers(s.Seeds...), kgo.ConsumerGroup(s.Group), kgo.ConsumeTopics(s.Topic),
-		kgo.FetchMaxWait(500*time.Millisecond), kgo.AutoCommitInterval(time.Second),
-		kgo.OnPartitionsAssigned(func(_ context.Context, _ *kgo.Client, assigned map[string][]int32) {
-			if len(assigned[s.Topic]) > 0 {
-				_ = pause(ctx, loadTime+switchTime) // SIGTERM interrupts the load
-			}
-		}),
+		kgo.FetchMaxWait(fetchWait), kgo.AutoCommitInterval(commitInterval),
+		kgo.OnPartitionsAssigned(state.start),
+		kgo.OnPartitionsLost(state.cancel),
 		kgo.OnPartitionsRevoked(func(ctx context.Context, client *kgo.Client, revoked map[string][]int32) {
+			state.cancel(ctx, client, revoked)
 			if len(revoked[s.Topic]) == 0 {
 				return
 			}
