@@ -62,6 +62,7 @@ func (g *Group) noteConversionLocked(s syncResult) {
 // While the group is server-side, it probes again once per session timeout. The conversion back usually
 // starts a rebalance. It does not if the last KIP-848 member is static and restarts with the classic
 // protocol, or if the coordinator fails over just then. This member then triggers one, to elect a leader.
+// With kgo.MaxVersions before 3.7 it cannot, and notices the conversion back only in the next rebalance.
 func (g *Group) probeConversion() <-chan struct{} {
 	done := make(chan struct{})
 	g.mu.Lock()
