@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 
 	"github.com/groupkit/groupkit/bench/wire"
@@ -67,13 +68,14 @@ func newerThanSources(built os.FileInfo) (bool, error) {
 	return fresh, err
 }
 
-// Start builds the program if necessary, and starts it in a new JVM.
-func Start() (*wire.Planner, error) {
+// Start builds the program if necessary, and starts it in a new JVM with the given options.
+func Start(jvmOptions ...string) (*wire.Planner, error) {
 	if err := Build(); err != nil {
 		return nil, err
 	}
 	classpath := filepath.Join(directory(), "classes") + string(filepath.ListSeparator) + filepath.Join(directory(), "libs", "*")
-	return wire.Start(exec.Command(java(), "-cp", classpath, "groupkit.oracle.Oracle"))
+	args := slices.Concat(jvmOptions, []string{"-cp", classpath, "groupkit.oracle.Oracle"})
+	return wire.Start(exec.Command(java(), args...))
 }
 
 // Version returns the JVM's version string.

@@ -93,7 +93,7 @@ func withoutRacks(g assign.Group) assign.Group {
 
 // runOracle sends all problems to the oracle, and calls check for each result.
 func runOracle(problems []wire.Problem, check func(wire.Problem, wire.Result) error) error {
-	planner, err := oracle.Start()
+	planner, err := oracle.Start("-XX:+DisableExplicitGC") // nothing is timed
 	if err != nil {
 		return err
 	}

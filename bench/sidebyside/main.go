@@ -10,7 +10,7 @@
 // For kgo, sarama and Java this includes decoding owned partitions from the members' user data.
 // Except for the first call, times are the median of 15 runs after one warm-up. In Java they are the
 // median of seven, after 15 warm-ups from scratch and three in each later step. No repetition starts after
-// the first ten seconds of a step, and the -cut flag limits a single assignment.
+// the first 30 seconds of a step, and the -cut flag limits a single assignment.
 //
 // "One leaves" and "one joins" start from the assignor's own initial assignment. In "ten restart", the
 // members rejoin with new IDs. Assignors that ignore weights run only from scratch in the weighted
@@ -86,7 +86,7 @@ func main() {
 	render := flag.Bool("render", false, "regenerate RESULTS.md from the last run")
 	var only part
 	flag.StringVar(&only.peers, "peers", "", "measure only peers that match this regular expression, and keep the other results")
-	flag.StringVar(&only.scenarios, "scenarios", "", "measure only scenarios that match this regular expression: small, large, zipf, lag, uniform, mixed-members, mixed-partitions, growth")
+	flag.StringVar(&only.scenarios, "scenarios", "", "measure only scenarios that match this regular expression: typical, one-topic, small, large, zipf, lag, uniform, mixed-members, mixed-partitions, growth")
 	images := flag.String("png", "", "also write the plots as PNG files to this directory")
 	flag.Parse()
 	var err error
@@ -144,7 +144,7 @@ func run(quick bool, only part, limit, cutOff time.Duration, images string) erro
 		return err
 	}
 	begin := time.Now()
-	l := limits{deadline: begin.Add(limit), cutOff: cutOff, repeat: 7, budget: 10 * time.Second}
+	l := limits{deadline: begin.Add(limit), cutOff: cutOff, repeat: 7, budget: 30 * time.Second}
 	l.log = func(format string, args ...any) {
 		fmt.Fprintf(os.Stderr, "%5.0f s  "+format+"\n", append([]any{time.Since(begin).Seconds()}, args...)...)
 	}

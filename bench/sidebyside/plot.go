@@ -137,7 +137,7 @@ func scatter(p *plot.Plot, points plotter.XYs, glyph draw.GlyphStyle) error {
 
 // key returns a plot that contains only the legend.
 func key() *plot.Plot {
-	p := newPlot("time of one plan, warm; lower is better")
+	p := newPlot("time of one assignment, warm; lower is better")
 	p.HideAxes()
 	p.Legend.Top, p.Legend.Left = true, true
 	p.Legend.YOffs = vg.Points(-10)

@@ -102,7 +102,7 @@ func measured(list []measurement, scenario, peer, step string) *measurement {
 
 func writeScenario(w io.Writer, seen results, s scenario) {
 	mixed, weighted := s.Mixed, s.Weights != nil
-	fmt.Fprintf(w, "### %s\n\n%s topics.", s, thousands(s.Topics))
+	fmt.Fprintf(w, "### %s\n\nTopics: %s.", s, thousands(s.Topics))
 	if mixed {
 		fmt.Fprint(w, " Each member subscribes to 1 to 20 of them.")
 	}

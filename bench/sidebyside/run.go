@@ -78,7 +78,8 @@ type limits struct {
 
 func (c contestant) start() (*wire.Planner, error) {
 	if c.java {
-		return oracle.Start()
+		// A fixed heap does not shrink in the collection before each timed call.
+		return oracle.Start("-Xms4g", "-Xmx4g", "-XX:+AlwaysPreTouch")
 	}
 	self, err := os.Executable()
 	if err != nil {
@@ -107,7 +108,7 @@ func compete(ctx context.Context, s scenario, c contestant, l limits) []measurem
 		}
 		if step == rolling {
 			if one := done[len(done)-1].Median; 20*one > l.cutOff {
-				note(step, fmt.Sprintf("not run: twenty plans of %s", duration(one)))
+				note(step, fmt.Sprintf("not run: twenty assignments of %s", duration(one)))
 				break
 			}
 		}

@@ -72,7 +72,12 @@ func scenarios(quick bool) []scenario {
 			list[i].Topics /= 5
 		}
 	}
-	return list
+	ordinary := []scenario{
+		{Name: "typical", Members: 20, Partitions: 500, Topics: 5},
+		// The lag-based assignor balances each topic separately, so a single topic is its best case.
+		{Name: "one-topic", Members: 20, Partitions: 500, Topics: 1, Weights: uniform, weightsName: "uniform"},
+	}
+	return append(ordinary, list...)
 }
 
 // group deterministically generates the scenario's group, without owners. Each partition has three

@@ -69,6 +69,7 @@ public final class Oracle {
                 || elapsed.size() < rounds && (System.nanoTime() - begin) / 1_000_000 < problem.budgetMillis) {
             ConsumerPartitionAssignor assignor = assignor(name);
             GroupSubscription subscriptions = problem.subscriptions(assignor);
+            System.gc(); // exclude the previous run's garbage, as the Go peers do
             long start = System.nanoTime();
             result = assignor.assign(cluster, subscriptions);
             elapsed.add(System.nanoTime() - start);
