@@ -4,11 +4,16 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.apache.kafka.clients.consumer.CommitFailedException;
+import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.RebalanceInProgressException;
 import org.apache.kafka.common.errors.WakeupException;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 
@@ -51,7 +56,7 @@ public class Consume {
     parent.start();
 
     Thread.sleep(Math.max(0, begin - System.currentTimeMillis()));
-    consumer.subscribe(List.of(topic));
+    consumer.subscribe(List.of(topic), new CommitOnRevoke(consumer));
     try (consumer) {
       while (true) {
         for (var record : consumer.poll(Duration.ofSeconds(1))) {
@@ -61,6 +66,24 @@ public class Consume {
     } catch (WakeupException e) {
       // shutdown was requested
     }
+  }
+
+  /** Commits the records that were handled during a cooperative rebalance, which auto-commit misses. */
+  private record CommitOnRevoke(KafkaConsumer<byte[], byte[]> consumer) implements ConsumerRebalanceListener {
+    @Override
+    public void onPartitionsRevoked(Collection<TopicPartition> partitions) {
+      try {
+        consumer.commitSync();
+      } catch (CommitFailedException | RebalanceInProgressException e) {
+        // the benchmark counts the redelivered records
+      }
+    }
+
+    @Override
+    public void onPartitionsAssigned(Collection<TopicPartition> partitions) {}
+
+    @Override
+    public void onPartitionsLost(Collection<TopicPartition> partitions) {}
   }
 
   private static void handle(ConsumerRecord<byte[], byte[]> record) throws Exception {
