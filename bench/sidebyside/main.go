@@ -9,9 +9,9 @@
 // Times cover only the assignment, from the assignor's native input in memory to its native output.
 // For kgo, sarama and Java this includes decoding owned partitions from the members' user data.
 // Except for the first call, times are the median of 15 runs after one warm-up. In Java they are the
-// median of seven, after 15 warm-ups from scratch and three in each later step. No repetition starts after
-// the first 30 seconds of a step, and the -cut flag limits a single assignment. If that cuts the repetitions short,
-// at least the second half of the runs count as warm. Go and Java collect garbage before each timed call.
+// median of 11 runs after 11 warm-ups from scratch, and of seven after three in each later step. No repetition
+// starts after the first 30 seconds of a step; the warm-up is then at most half of the runs. The -cut flag limits
+// a single assignment. Go and Java collect garbage before each timed call.
 //
 // "One leaves" and "one joins" start from the assignor's own initial assignment. In "ten restart", the
 // members rejoin with new IDs. Assignors that ignore weights run only from scratch in the weighted

@@ -166,7 +166,7 @@ func (r *runner) measure(ctx context.Context, step string, g assign.Group, warmU
 	if err != nil {
 		return measurement{}, nil, err
 	}
-	// If the budget ran out during warm-up, use the second half of the runs.
+	// At least half of the runs count, because the budget can end during the warm-up.
 	warm := result.ElapsedNs[min(warmUp, len(result.ElapsedNs)/2):]
 	slices.Sort(warm)
 	m := r.describe(step, g, target)
