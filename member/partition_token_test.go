@@ -30,6 +30,30 @@ func (r *fencedRow) Handle(_ context.Context, records []*kgo.Record) error {
 
 func (r *fencedRow) Close(context.Context, error) error { return nil }
 
+// A store keeps the highest fencing token and rejects lower ones, so that a former leader cannot write.
+func ExampleFencingToken() {
+	var highest member.FencingToken
+	write := func(f member.FencingToken, what string) {
+		if f.Compare(highest) < 0 {
+			fmt.Printf("rejected %q of %s\n", what, f)
+			return
+		}
+		highest = f
+		fmt.Printf("wrote %q of %s\n", what, f)
+	}
+	first := member.Term{Group: "billing", Member: "a", Generation: 4}.FencingToken()
+	second := member.Term{Group: "billing", Member: "b", Generation: 7}.FencingToken()
+	write(first, "1")
+	write(first, "2")
+	write(second, "3")
+	write(first, "4") // a was paused for a long time, and has not checked its context
+	// Output:
+	// wrote "1" of billing@4 by a
+	// wrote "2" of billing@4 by a
+	// wrote "3" of billing@7 by b
+	// rejected "4" of billing@4 by a
+}
+
 // Start returns StaleToken if the store already holds a higher token.
 func ExampleStaleToken() {
 	row := &fencedRow{token: 9}
@@ -44,7 +68,7 @@ func TestAMemberClaimsAboveTheTokenThatStartReports(t *testing.T) {
 		kafka.ProduceRecords(&kgo.Record{Topic: "t"})
 		ahead := time.Now().AddDate(10, 0, 0).UnixMicro()
 		row := &fencedRow{token: ahead}
-		m := kafka.StartPartitions(statefulConfig(), func(context.Context, member.Partition) (member.PartitionHandler, error) { return row, nil })
+		m := kafka.StartPartitions(member.Config{Group: "g", Topics: []string{"t"}}, func(context.Context, member.Partition) (member.PartitionHandler, error) { return row, nil })
 		time.Sleep(10 * time.Second)
 		if err := m.Stop(); err != nil || row.token != ahead+1 || row.next != 1 {
 			t.Errorf("got %v and the row %+v, want nil, the token %d and the offset 1", err, *row, ahead+1)

@@ -1,6 +1,6 @@
 //go:build linux
 
-package inspect_test
+package scenarios
 
 import (
 	"context"

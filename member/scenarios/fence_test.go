@@ -1,9 +1,8 @@
-package member_test
+package scenarios
 
 import (
 	"context"
 	"errors"
-	"fmt"
 	"testing"
 	"time"
 
@@ -15,30 +14,6 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member"
 )
-
-// A store keeps the highest fencing token and rejects lower ones, so that a former leader cannot write.
-func ExampleFencingToken() {
-	var highest member.FencingToken
-	write := func(f member.FencingToken, what string) {
-		if f.Compare(highest) < 0 {
-			fmt.Printf("rejected %q of %s\n", what, f)
-			return
-		}
-		highest = f
-		fmt.Printf("wrote %q of %s\n", what, f)
-	}
-	first := member.Term{Group: "billing", Member: "a", Generation: 4}.FencingToken()
-	second := member.Term{Group: "billing", Member: "b", Generation: 7}.FencingToken()
-	write(first, "1")
-	write(first, "2")
-	write(second, "3")
-	write(first, "4") // a was paused for a long time, and has not checked its context
-	// Output:
-	// wrote "1" of billing@4 by a
-	// wrote "2" of billing@4 by a
-	// wrote "3" of billing@7 by b
-	// rejected "4" of billing@4 by a
-}
 
 // terms adds a Lead to cfg that sends its term on the channel and waits for the term to end.
 func terms(cfg member.HooksConfig) (member.HooksConfig, <-chan member.Term) {

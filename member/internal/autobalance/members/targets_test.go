@@ -1,4 +1,4 @@
-package autobalance_test
+package members
 
 import (
 	"flag"

@@ -1,4 +1,4 @@
-package buffer_test
+package members
 
 import (
 	"bytes"
