@@ -11,6 +11,7 @@ import (
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/classic"
 	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/membership"
 )
 
 // Hooks add assignors, the leader hooks and events to one kgo client:
@@ -39,7 +40,7 @@ func NewHooks(cfg HooksConfig) (*Hooks, error) {
 		return nil, err
 	}
 	emitter := newEmitter(events.Config{Name: logName, Logger: cfg.Logger}, cfg.OnEvent)
-	return &Hooks{cfg: cfg, events: emitter, group: cfg.newGroup(emitter, nil)}, nil
+	return &Hooks{cfg: cfg, events: emitter, group: cfg.newGroup(emitter, new(membership.Tracker), nil)}, nil
 }
 
 // Opts returns options to pass to kgo.NewClient along with your own. They

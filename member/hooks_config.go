@@ -13,6 +13,7 @@ import (
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/member/internal/classic"
 	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/membership"
 	"github.com/groupkit/groupkit/member/internal/planner"
 	"github.com/groupkit/groupkit/member/internal/replan"
 )
@@ -291,7 +292,7 @@ func (cfg *HooksConfig) checkSession(session time.Duration) error {
 }
 
 // newGroup returns the classic protocol's component for a valid config. owner is nil for Hooks.
-func (cfg *HooksConfig) newGroup(emitter *events.Emitter, owner *classic.Owner) *classic.Group {
+func (cfg *HooksConfig) newGroup(emitter *events.Emitter, tracker *membership.Tracker, owner *classic.Owner) *classic.Group {
 	c := classic.Config{
 		Planner: planner.Config{
 			Classes:       maps.Clone(cfg.Classes),
@@ -306,6 +307,7 @@ func (cfg *HooksConfig) newGroup(emitter *events.Emitter, owner *classic.Owner) 
 		Announce:       cfg.Announce,
 		ReplanOnLoad:   replan.Policy(cfg.ReplanOnLoad),
 		ReplanInterval: cfg.ReplanInterval,
+		Membership:     tracker,
 		Events:         emitter,
 		Panicked:       panicked,
 		Owner:          owner,

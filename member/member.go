@@ -16,6 +16,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/consume"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/handover"
+	"github.com/groupkit/groupkit/member/internal/membership"
 	"github.com/groupkit/groupkit/member/internal/meter"
 	"github.com/groupkit/groupkit/member/internal/retry"
 	"github.com/groupkit/groupkit/member/internal/session"
@@ -36,7 +37,8 @@ type Member struct {
 	policy      *autobalance.Policy // nil without AutoBalance
 	observeOnly atomic.Bool
 
-	cfg Config
+	cfg        Config
+	membership membership.Tracker
 
 	// The components; the repository's DESIGN.md shows how they relate.
 	events   *events.Emitter

@@ -136,7 +136,7 @@ func (g *Group) elected(protocol groupmeta.Protocol) *planner.Rebalance {
 	in.ForLoad = g.trigger.byPolicy
 	in.Reasons, in.Recompute = g.trigger.take()
 	g.conversion.probe++ // a group with a leader is classic, whatever a pending probe returns
-	g.events.Membership().SetGroupType(false)
+	g.cfg.Membership.SetGroupType(false)
 	g.leading = g.planner.Begin(in)
 	return g.leading
 }

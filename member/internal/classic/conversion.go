@@ -45,7 +45,7 @@ type conversion struct {
 }
 
 // isServerSide reports whether the group is known to use server-side assignment.
-func (g *Group) isServerSide() bool { return g.events.Membership().State().Protocol.ServerSide() }
+func (g *Group) isServerSide() bool { return g.cfg.Membership.State().Protocol.ServerSide() }
 
 func (g *Group) noteConversionLocked(s syncResult) {
 	g.conversion.unled = g.conversion.unled && s.Foreign
@@ -110,7 +110,7 @@ func (g *Group) probeOnce(s kgox.Settings, probe int) bool {
 		g.conversion.otherClients = false
 	}
 	if !stale && known {
-		g.events.Membership().SetGroupType(is)
+		g.cfg.Membership.SetGroupType(is)
 	}
 	g.mu.Unlock()
 
@@ -199,7 +199,7 @@ func (g *Group) dropLeftovers(assigned map[string][]int32) bool {
 	s := g.settings
 	had := g.conversion.joinedWith
 	trusted := g.membership.trusted
-	byBroker := g.events.Membership().State().AssignedByBroker()
+	byBroker := g.cfg.Membership.State().AssignedByBroker()
 	byOtherClient := g.conversion.otherClients && !byBroker
 	accept := g.cfg.Owner == nil || g.leading != nil || byOtherClient || g.conversion.drops >= maxDrops
 	g.mu.Unlock()

@@ -15,6 +15,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/membership"
 )
 
 func TestConversionIsReportedEvenIfTheProbeFails(t *testing.T) {
@@ -40,12 +41,13 @@ func wantTypeOfJoinResponse(t *testing.T, client *kgo.Client) {
 	t.Helper()
 	settings := kgox.Settings{Group: "g", Session: 10 * time.Second, Heartbeat: time.Second}
 	g := New(Config{
-		Events: events.New(events.Config{Logger: slog.New(slog.DiscardHandler)}),
-		Owner:  &Owner{Channel: channel.For(client, settings)},
+		Membership: new(membership.Tracker),
+		Events:     events.New(events.Config{Logger: slog.New(slog.DiscardHandler)}),
+		Owner:      &Owner{Channel: channel.For(client, settings)},
 	})
 	defer g.Stop()
 	for _, serverSide := range []bool{false, true, false} {
-		g.events.Membership().EndJoin(serverSide)
+		g.cfg.Membership.EndJoin(serverSide)
 		g.probeOnce(settings, 0)
 		if got := g.events.ReportedLeaderless(); got != serverSide {
 			t.Errorf("got leaderless %t, want %t as in the JoinGroup response", got, serverSide)

@@ -20,6 +20,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 	"github.com/groupkit/groupkit/member/internal/leadership"
 	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/membership"
 	"github.com/groupkit/groupkit/member/internal/planner"
 	"github.com/groupkit/groupkit/member/internal/replan"
 	"github.com/groupkit/groupkit/member/internal/safecall"
@@ -39,6 +40,8 @@ type Config struct {
 	Announce       bool
 	ReplanOnLoad   replan.Policy
 	ReplanInterval time.Duration
+
+	Membership *membership.Tracker // shared by the components of a member
 
 	Events   *events.Emitter
 	Panicked safecall.PanicFunc

@@ -11,6 +11,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
+	"github.com/groupkit/groupkit/member/internal/membership"
 )
 
 func TestAMissingAttachIsReportedOnce(t *testing.T) {
@@ -33,7 +34,7 @@ func TestAMissingAttachIsReportedOnce(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
 				var log strings.Builder
 				var got []error
-				g := New(Config{Protocols: []groupmeta.Protocol{cooperative}, Events: events.New(events.Config{
+				g := New(Config{Protocols: []groupmeta.Protocol{cooperative}, Membership: new(membership.Tracker), Events: events.New(events.Config{
 					Name: "member", Logger: slog.New(slog.NewTextHandler(&log, nil)), ErrAttrs: func(error) []slog.Attr { return nil },
 					OnEvent: func(e events.Event) {
 						if e.Kind == events.Unattached {

@@ -13,6 +13,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/leaktest"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
+	"github.com/groupkit/groupkit/member/internal/membership"
 	"github.com/groupkit/groupkit/member/internal/planner"
 )
 
@@ -43,6 +44,7 @@ var (
 func newLeader(t *testing.T, cfg Config) *leader {
 	l := &leader{t: t}
 	cfg.Protocols = []groupmeta.Protocol{cooperative, eager}
+	cfg.Membership = new(membership.Tracker)
 	cfg.Events = events.New(events.Config{Logger: slog.New(slog.DiscardHandler), OnEvent: func(e events.Event) {
 		if e.Kind != events.Unattached { // from a timer's goroutine
 			l.emitted.Add(e)

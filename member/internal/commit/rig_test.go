@@ -91,6 +91,7 @@ func newRig(t *testing.T, cluster *kafkatest.Cluster, opts ...kgo.Opt) *rig {
 	r.member, r.generation = r.client.GroupMetadata()
 	r.Committer = New(Config{
 		Channel: channel.For(r.client, kgox.Settings{}), Interval: 5 * time.Second, Strays: strays, Budget: shutdown.NewBudget(time.Minute), Logger: logger,
+		Membership: new(membership.Tracker),
 		Events:     events.New(events.Config{Logger: logger, OnEvent: func(e events.Event) { r.failures <- e }}),
 		Partitions: func() []Partition { return []Partition{r.part, r.other} },
 		Suspended:  func() error { return nil },
@@ -101,7 +102,7 @@ func newRig(t *testing.T, cluster *kafkatest.Cluster, opts ...kgo.Opt) *rig {
 	return r
 }
 
-func (r *rig) tracker() *membership.Tracker { return r.cfg.Events.Membership() }
+func (r *rig) tracker() *membership.Tracker { return r.cfg.Membership }
 
 // syncAs records a completed classic rebalance.
 func (r *rig) syncAs(member string, generation int32) {

@@ -21,6 +21,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/lease"
 	"github.com/groupkit/groupkit/member/internal/lifecycle"
+	"github.com/groupkit/groupkit/member/internal/membership"
 	"github.com/groupkit/groupkit/member/internal/shutdown"
 	"github.com/groupkit/groupkit/member/internal/start"
 )
@@ -51,7 +52,7 @@ func withConsumer(t *testing.T, o Options, test func(*testing.T, *fixture)) {
 		o.BufferBytes, o.DrainTimeout = 1<<40, 4*time.Second
 		f.Consumer = New(Config{
 			Options: o, Client: client, Channel: ch, Hooks: new(Hooks), Session: f, Starts: start.New(ch, nil, true),
-			Commits: commit.New(commit.Config{Channel: ch, Strays: new(commit.StrayWatch), Events: events.New(events.Config{Logger: logger})}),
+			Commits: commit.New(commit.Config{Channel: ch, Strays: new(commit.StrayWatch), Membership: new(membership.Tracker), Events: events.New(events.Config{Logger: logger})}),
 			Budget:  shutdown.NewBudget(time.Minute), Logger: logger,
 			Panicked: func(string, any) error { return errPanicked },
 			Events:   events.New(events.Config{Logger: logger, OnEvent: f.emitted.Add}),

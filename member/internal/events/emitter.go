@@ -10,7 +10,6 @@ import (
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/faults"
-	"github.com/groupkit/groupkit/member/internal/membership"
 	"github.com/groupkit/groupkit/member/internal/safecall"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
@@ -35,7 +34,6 @@ type Config struct {
 type Emitter struct {
 	cfg        Config
 	faults     faults.Board
-	membership membership.Tracker
 	delivering xsync.Mutex // held while OnEvent runs; taken before mu
 	closeOnce  sync.Once
 	panics     int    // consecutive panics of OnEvent; guarded by delivering
@@ -56,9 +54,6 @@ func New(cfg Config) *Emitter {
 
 // Faults returns the board for lasting failures, which logs to the emitter's logger.
 func (em *Emitter) Faults() *faults.Board { return &em.faults }
-
-// Membership returns the tracker that the member's components share. The states that events report lag it.
-func (em *Emitter) Membership() *membership.Tracker { return &em.membership }
 
 // Attach makes later events name the client. identity returns its current member ID and generation.
 func (em *Emitter) Attach(s kgox.Settings, identity func() (member string, generation int32)) {

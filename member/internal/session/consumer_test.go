@@ -22,6 +22,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/membership"
 )
 
 // The timeouts of clients and brokers, unless a test sets others.
@@ -174,6 +175,7 @@ func (g *group) start(cfg Config, options ...kgo.Opt) *consumer {
 	cfg.Resumed = func() { c.record(func(o *observed) { o.stopped = nil }) }
 	cfg.Duplicate = func(err error) { c.record(func(o *observed) { o.duplicate = err }) }
 	cfg.Panicked = func(in string, value any) error { panic(fmt.Sprint(in, ": ", value)) }
+	cfg.Membership = new(membership.Tracker)
 	cfg.Events = events.New(events.Config{ConsumerProtocol: g.protocol != classic, Logger: slog.New(slog.DiscardHandler), OnEvent: func(e events.Event) {
 		c.events.Add(e)
 	}})

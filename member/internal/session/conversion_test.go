@@ -31,7 +31,7 @@ func TestReadmissionIsDecidedByLeaseAndGeneration(t *testing.T) {
 		{"expired", 0, true, lease.ErrReadmitted},
 		{"suspended", 2, false, lease.ErrReadmitted},
 	} {
-		s := New(Config{Events: events.New(events.Config{})})
+		s := New(Config{Membership: new(membership.Tracker), Events: events.New(events.Config{})})
 		s.keeper = lease.NewKeeper(nil, func(error) {}, nil)
 		a := lease.Admission{Settings: kgox.Settings{Session: time.Hour, Rebalance: time.Hour}, Sent: time.Now(), Classic: c.lease == "unconfirmed"}
 		if c.lease == "expired" || c.lease == "unconfirmed" {

@@ -22,6 +22,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/membership"
 )
 
 // The user's requests through the member's client must neither renew nor end its membership.
@@ -96,7 +97,7 @@ func TestWhichKIP848HeartbeatsRenewTheLease(t *testing.T) {
 		"during a revocation":     {func(o observer) { o.s.SetRevoking(true); beat(o, 1, success) }, rebalance - margin},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			s, began := New(Config{Channel: channel.New(channel.Config{}), Events: events.New(events.Config{})}), time.Now()
+			s, began := New(Config{Channel: channel.New(channel.Config{}), Membership: new(membership.Tracker), Events: events.New(events.Config{})}), time.Now()
 			s.keeper.Admit(lease.Admission{Settings: kgox.Settings{Session: timeout, Rebalance: rebalance}, Sent: began})
 			for s.Status().Lease > 0 && time.Since(began) < forever {
 				time.Sleep(interval)

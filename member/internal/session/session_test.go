@@ -15,6 +15,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/greynet"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/membership"
 )
 
 // The coordinator evicts a member a session after its last accepted heartbeat. With KIP-848, kgo restarts its
@@ -188,7 +189,7 @@ func TestStatusKeepsTheMostSpecificCauseOfALoss(t *testing.T) {
 		"another cause":         {[]error{first, second}, second},
 	} {
 		for _, joined := range []bool{true, false} {
-			s := New(Config{Events: events.New(events.Config{})})
+			s := New(Config{Membership: new(membership.Tracker), Events: events.New(events.Config{})})
 			s.membership.SetAdmitted(joined)
 			s.keeper.Admit(lease.Admission{})
 			l, _ := s.Lease()
@@ -362,7 +363,7 @@ func TestOnlyAStaticMemberThatReachesABrokerAwaitsItsID(t *testing.T) {
 
 func TestOnlyAClassicMemberGetsANewLeaseAfterOwningNothing(t *testing.T) {
 	for kip848, want := range map[bool]error{false: lease.ErrUnconfirmed, true: nil} {
-		s := New(Config{Events: events.New(events.Config{})})
+		s := New(Config{Membership: new(membership.Tracker), Events: events.New(events.Config{})})
 		if kip848 {
 			s.membership.UseConsumerProtocol()
 		}
