@@ -8,7 +8,7 @@ BIN := $(CURDIR)/.cache/bin
 PLUGINS := plugin/otel plugin/prom
 
 # Modules whose code is checked.
-MODULES := . examples/stateful integration integration/browser simulate bench tools $(PLUGINS)
+MODULES := . examples/stateful integration integration/suite simulate bench tools $(PLUGINS)
 
 # All targets, in the order of `make help`.
 EVERYDAY := help demo kafka test unit smoke lint
@@ -61,14 +61,14 @@ TAGS := -tags synctests
 
 # Packages whose tests share nothing between goroutines, so that the race detector would find nothing.
 PURE := ./assign/... ./inspect/predict ./inspect/watch ./inspect/explain ./internal/memberbytes ./internal/testutil/randomtest \
-  $(addprefix ./member/internal/,autobalance ballot estimate events groupmeta replan meter monitor blocked request start xsync)
+  $(addprefix ./member/internal/,autobalance/... ballot estimate events groupmeta replan meter monitor blocked request start xsync)
 
 # With a second processor the race detector crashes if two timers of a bubble end at once
 # (github.com/golang/go/issues/78156). Packages still run side by side.
 RACE := -race -cpu 1
 
 # Packages whose tests are slow with the race detector. Like the plugins, they use it only in `make full`.
-HEAVY := ./member/internal/buffer ./inspect ./inspect/act ./inspect/deadletters ./inspect/metrics ./cmd/groupctl/... ./docs/... ./examples/...
+HEAVY := ./member/internal/buffer/... ./inspect ./inspect/scenarios ./inspect/act ./inspect/deadletters ./inspect/metrics ./cmd/groupctl/... ./docs/... ./examples/...
 
 # Fewer garbage collections make both the compiler and the tests faster.
 unit smoke race simulate: export GOGC ?= 400
@@ -76,22 +76,21 @@ unit smoke race simulate: export GOGC ?= 400
 # Packages start in the order in which they are named, and member takes longest. Virtual time is cheapest on one CPU.
 # In the module integration, only the root package needs Kafka.
 unit: ## all tests that need no Kafka
-	@scripts/gotest.sh -cpu 1 $(TAGS) -timeout 20m ./member ./...
+	@scripts/gotest.sh -cpu 1 $(TAGS) -timeout 20m ./member/scenarios ./...
 	@for plugin in $(PLUGINS); do ( echo "$$plugin:" && cd $$plugin && ../../scripts/gotest.sh -cpu 1 $(TAGS) ./... ) || exit 1; done
 	@echo tools: && cd tools && ../scripts/gotest.sh ./...
 	@echo bench: && cd bench && ../scripts/gotest.sh ./sidebyside ./peers
 	@echo integration: && cd integration && ../scripts/gotest.sh $$(go list ./... | grep /integration/)
-
-SMOKE := '^TestSmoke$$'
+	@echo integration/suite: && cd integration/suite && ../../scripts/gotest.sh ./bench ./deploy ./skew ./internal/...
 
 smoke: ## the coordinator's hash, a custom assignor, and Lead, controller and partition leader failovers on a real Kafka
-	@integration/engine.sh run -- integration/test.sh -timeout 20m -run $(SMOKE) .
+	@integration/engine.sh run -- integration/test.sh -timeout 20m .
 
 # The race detector would sleep for a second after each package.
 race: export GORACE ?= atexit_sleep_ms=0
 race: ## the unit tests of the concurrent core with the race detector; needs a C compiler
 	@scripts/c-compiler.sh
-	@scripts/gotest.sh $(RACE) $(TAGS) -timeout 20m ./member $$(go list ./... | grep -vxF "$$(go list $(PURE) $(HEAVY))")
+	@scripts/gotest.sh $(RACE) $(TAGS) -timeout 20m ./member/scenarios $$(go list ./... | grep -vxF "$$(go list $(PURE) $(HEAVY))")
 
 # gotest.sh builds it too, but concurrent first builds would replace a running binary.
 $(BIN)/gotestsum: tools/go.mod tools/go.sum
@@ -109,7 +108,7 @@ compare: ## members compared with plain kgo loops on slow and half-broken networ
 	@SEED=$(SEED) SEEDS=$(SEEDS) SUBJECT=$(SUBJECT) PHASE=$(PHASE) EVENTS=$(EVENTS) REQUESTS=$(REQUESTS) RESULTS=$(RESULTS) simulate/compare.sh
 
 compare-balance: ## AutoBalance compared with the default assignor and a control on random workloads (6 minutes); SEED= is the first seed, SEEDS= their number
-	GOGC=400 go test $(TAGS) -count=1 -v -timeout 2h -run TestRandomWorkloadsWithRealMembers ./member/internal/autobalance -seed $(or $(SEED),1) -seeds $(or $(SEEDS),50)
+	GOGC=400 go test $(TAGS) -count=1 -v -timeout 2h -run TestRandomWorkloadsWithRealMembers ./member/internal/autobalance/members -seed $(or $(SEED),1) -seeds $(or $(SEEDS),50)
 
 # The latest release.
 RELEASE := aacd1e87
@@ -142,19 +141,18 @@ endif
 # kcat is the librdkafka member. If it cannot be installed, only the tests that need it fail.
 integration: ## the tests on a real Kafka that `make smoke` leaves out
 	-scripts/debian-packages.sh kcat=kcat
-	integration/engine.sh run -- integration/test.sh -timeout 60m -parallel 16 -skip $(SMOKE) .
+	integration/engine.sh run -- integration/test.sh -timeout 60m -parallel 16 ./suite/features
 
 full: ## all tests at full size, with older Kafka versions, ZooKeeper, other clients and browsers (90 minutes)
 	scripts/debian-packages.sh chromium=chromium kcat=kcat pg_createcluster=postgresql
 	go test $(RACE) $(TAGS) -count=1 -timeout 20m $(HEAVY)
 	for plugin in $(PLUGINS); do go -C $$plugin test $(RACE) $(TAGS) -count=1 ./... || exit 1; done
-	go -C integration/browser test -count=1 .
 	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -timeout 40m ./...
 	GROUPKIT_FULL=1 simulate/test.sh -timeout 40m
 	GROUPKIT_FULL=1 integration/engine.sh run -- integration/test.sh
 
 predict: ## compare predictions with Kafka for each broker and each pair of five brokers (20 minutes)
-	GROUPKIT_FULL=1 GROUPKIT_PREDICT_EVERY=1 integration/engine.sh run -- integration/test.sh -v -timeout 60m -parallel 2 -run TestPredictionsComeTrue .
+	GROUPKIT_FULL=1 GROUPKIT_PREDICT_EVERY=1 integration/engine.sh run -- integration/test.sh -v -timeout 60m -parallel 2 -run TestPredictionsComeTrue ./suite/features
 
 # The number of leader changes per fault in the soak, and a regexp of the tests to run.
 SOAK ?= 22
@@ -188,7 +186,7 @@ vulncheck: $(BIN)/govulncheck ## known vulnerabilities in the library, groupctl 
 $(BIN)/govulncheck: tools/go.mod tools/go.sum
 	go -C tools build -o $@ golang.org/x/vuln/cmd/govulncheck
 
-# A regexp of the cells to measure alone, such as "live.*forward". integration/bench/cost_grid_test.go
+# A regexp of the cells to measure alone, such as "live.*forward". integration/suite/bench/cost_grid_test.go
 # lists the cells, and the variables for an existing broker and for CPU profiles.
 CELLS ?=
 
@@ -197,47 +195,47 @@ COST := -run NONE -benchtime 1x
 cost: export GROUPKIT_COST_CELLS := $(value CELLS)
 cost: ## Run compared with kgo poll loops and the Parallel Consumer (30 minutes); CELLS=regexp measures only these workloads
 ifdef GROUPKIT_COST_PORT
-	go -C integration test $(COST) -bench BenchmarkGrid ./bench
+	go -C integration/suite test $(COST) -bench BenchmarkGrid ./bench
 else ifdef CELLS
-	integration/engine.sh run -- integration/test.sh $(COST) -bench BenchmarkGrid ./bench
+	integration/engine.sh run -- integration/test.sh $(COST) -bench BenchmarkGrid ./suite/bench
 else
 	scripts/debian-packages.sh mvn=maven 'javac=openjdk-17-jdk-headless|openjdk-21-jdk-headless'
 	go test -run NONE -bench . -benchtime 30x ./member/internal/planner
-	integration/engine.sh run -- integration/test.sh $(COST) -bench . -skip BenchmarkTransact ./bench
+	integration/engine.sh run -- integration/test.sh $(COST) -bench . -skip BenchmarkTransact ./suite/bench
 endif
 
 bench-transact: ## transact.Run compared with kgo's GroupTransactSession (13 minutes); ONLY=backlog, live, deploy or size
-	integration/engine.sh run -- integration/test.sh $(COST) -v -timeout 30m -bench 'BenchmarkTransact/$(ONLY)' ./bench
+	integration/engine.sh run -- integration/test.sh $(COST) -v -timeout 30m -bench 'BenchmarkTransact/$(ONLY)' ./suite/bench
 
 # Setups to measure alone, such as "groupkit,kgo".
 SETUPS ?=
 
 bench-deploy: ## deploy downtime compared with kgo, Java and sarama, and with state to load (5 minutes per setup); SETUPS=groupkit,kgo selects setups, and REPEAT=deploy, crash or coordinator measures that five times
 	scripts/debian-packages.sh mvn=maven 'javac=openjdk-17-jdk-headless|openjdk-21-jdk-headless'
-	go -C integration build -o $(BIN)/deploy ./deploy
-	cd integration && ./engine.sh run -- $(BIN)/deploy -setups '$(SETUPS)' -repeat '$(REPEAT)'
+	go -C integration/suite build -o $(BIN)/deploy ./deploy
+	cd integration/suite && ../engine.sh run -- $(BIN)/deploy -setups '$(SETUPS)' -repeat '$(REPEAT)'
 
 bench-failover: ## waits after a lost member with and without standbys, and the sessions that outlast a broker failure (8 minutes)
 	GROUPKIT_FULL=1 GROUPKIT_FIGURES=1 integration/engine.sh run -- integration/test.sh -v -timeout 20m \
-	  -run 'TestStandbyFailover|TestSessionsInACoordinatorFailure' ./bench
+	  -run 'TestStandbyFailover|TestSessionsInACoordinatorFailure' ./suite/bench
 
 bench-failure: ## the writes that bad rows and an outage cost a Sink, a batch handler and a kgo loop, in virtual time
 	GROUPKIT_FULL=1 go test $(TAGS) -cpu 1 -count=1 -v -run TestFailureCost ./member/released
 
-# Flags of integration/skew, such as "-loads hot -length 3m -settle 1m". Only the default run replaces the chart.
+# Flags of integration/suite/skew, such as "-loads hot -length 3m -settle 1m". Only the default run replaces the chart.
 SKEW ?= -chart $(CURDIR)/docs/images/skew.svg
 
 bench-skew: ## waits under skewed loads: AutoBalance compared with kgo, Java and sarama (14 minutes); SKEW=-h lists the flags
 	scripts/debian-packages.sh mvn=maven 'javac=openjdk-17-jdk-headless|openjdk-21-jdk-headless'
-	go -C integration build -o $(BIN)/skew ./skew
-	cd integration && $(if $(findstring -brokers,$(SKEW)),,./engine.sh run --) $(BIN)/skew $(SKEW)
+	go -C integration/suite build -o $(BIN)/skew ./skew
+	cd integration/suite && $(if $(findstring -brokers,$(SKEW)),,../engine.sh run --) $(BIN)/skew $(SKEW)
 
 bench: ## Kafka's, kgo's and sarama's assignors compared with ours, into bench/RESULTS.md
 	$(MAKE) -C bench full
 
 bench-inspect: ## the inspector's benchmarks, compared with kadm and Kafka's own tool
 	GROUPKIT_FULL=1 GROUPKIT_FIGURES=1 integration/engine.sh run -- integration/test.sh -v -timeout 15m \
-	  -run 'TestWatchOfAThousand|TestWatchReports(Every|Elections)' .
+	  -run 'TestWatchOfAThousand|TestWatchReports(Every|Elections)' ./suite/features
 	GROUPKIT_FULL=1 GROUPKIT_FIGURES=1 integration/engine.sh run -- integration/test.sh -v -timeout 15m -parallel 1 \
-	  -run 'TestLagOfAllGroups|TestTheLeaderIsFound' ./bench
-	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -v -run 'TestMemoryOf|TestWatchKeepsToItsRate' ./inspect
+	  -run 'TestLagOfAllGroups|TestTheLeaderIsFound' ./suite/bench
+	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -v -run 'TestMemoryOf|TestWatchKeepsToItsRate' ./inspect/scenarios

@@ -21,7 +21,7 @@ updates:
       - /bench
       - /examples/stateful
       - /integration
-      - /integration/browser
+      - /integration/suite
       - /simulate
     schedule:
       interval: monthly

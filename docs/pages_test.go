@@ -25,7 +25,7 @@ func pages(t *testing.T) map[string]string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, folder := range []string{"*", "..", "../assign", "../inspect", "../member", "../simulate", "../cmd/groupctl"} {
+	for _, folder := range []string{"*", "..", "../assign", "../inspect", "../integration", "../member", "../simulate", "../cmd/groupctl"} {
 		more, err := filepath.Glob(folder + "/*.md")
 		if err != nil {
 			t.Fatal(err)

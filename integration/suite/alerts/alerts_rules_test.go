@@ -1,4 +1,4 @@
-package integration
+package alerts
 
 import (
 	"bufio"
@@ -31,9 +31,9 @@ type recording struct {
 }
 
 // startRecording runs the exporter and scrapes it until the test ends.
-func startRecording(t *testing.T, ctl groupctl, args ...string) *recording {
+func startRecording(t *testing.T, ctl harness.Groupctl, args ...string) *recording {
 	t.Helper()
-	exporter := exec.CommandContext(t.Context(), ctl.path, append([]string{"-b", strings.Join(ctl.c.Seeds(), ","), "exporter", "--listen", "127.0.0.1:0"}, args...)...)
+	exporter := exec.CommandContext(t.Context(), ctl.Path, append([]string{"-b", strings.Join(ctl.Cluster.Seeds(), ","), "exporter", "--listen", "127.0.0.1:0"}, args...)...)
 	stderr, err := exporter.StderrPipe()
 	if err == nil {
 		err = exporter.Start()
@@ -165,7 +165,7 @@ func (r *recording) check(t *testing.T, expectations []expectation) {
 		}
 		replay.Queries = append(replay.Queries, q)
 	}
-	rules, err := filepath.Abs("../monitoring/alerts.yaml")
+	rules, err := filepath.Abs("../../../monitoring/alerts.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -181,7 +181,7 @@ func (r *recording) check(t *testing.T, expectations []expectation) {
 	if err := os.WriteFile(path, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := exec.Command("../scripts/promtool.sh", "test", "rules", path).CombinedOutput(); err != nil {
+	if out, err := exec.Command("../../../scripts/promtool.sh", "test", "rules", path).CombinedOutput(); err != nil {
 		t.Errorf("promtool test rules: %v\n%s", err, out)
 		slices.SortFunc(replay.Input, func(a, b series) int { return strings.Compare(a.Series, b.Series) })
 		for _, s := range replay.Input {

@@ -1,4 +1,4 @@
-package integration
+package alerts
 
 import (
 	"context"
@@ -25,7 +25,7 @@ import (
 type scene struct {
 	t            *testing.T
 	c            *cluster.Cluster
-	ctl          groupctl
+	ctl          harness.Groupctl
 	group, topic string
 	recorded     <-chan struct{} // closed once the exporter follows the groups
 	activity     *sync.WaitGroup
@@ -64,7 +64,7 @@ func (s *scene) offset(at int64) kadm.Offsets {
 }
 
 func (s *scene) commit(at int64) {
-	s.must(commitOffsets(s.t.Context(), kadm.NewClient(s.client()), s.group, s.offset(at)))
+	s.must(harness.CommitOffsets(s.t.Context(), kadm.NewClient(s.client()), s.group, s.offset(at)))
 }
 
 // write produces records with the given age.
@@ -143,8 +143,8 @@ func (s *scene) overloadOneMember() {
 		xtime.Sleep(ctx, 60*time.Millisecond)
 		return nil
 	}
-	busy := startHandler(s.t, s.c, s.group, topic, "busy", configure, handle)
-	idle := startHandler(s.t, s.c, s.group, topic, "idle", configure, handle)
+	busy := harness.StartHandler(s.t, s.c, s.group, topic, "busy", configure, handle)
+	idle := harness.StartHandler(s.t, s.c, s.group, topic, "idle", configure, handle)
 	harness.Eventually(s.t, "each member has two partitions", func() (bool, string) {
 		a, b := len(busy.Partitions()), len(idle.Partitions())
 		return a == 2 && b == 2, fmt.Sprint(a, " and ", b)
@@ -167,7 +167,7 @@ func (s *scene) overloadOneMember() {
 
 // run runs groupctl, and returns what it prints.
 func (s *scene) run(args ...string) string {
-	command := exec.CommandContext(s.t.Context(), s.ctl.path, append([]string{"-b", strings.Join(s.c.Seeds(), ","), "--timeout", "1m"}, args...)...)
+	command := exec.CommandContext(s.t.Context(), s.ctl.Path, append([]string{"-b", strings.Join(s.c.Seeds(), ","), "--timeout", "1m"}, args...)...)
 	command.Dir = s.t.TempDir() // for undo files
 	out, err := command.CombinedOutput()
 	s.t.Logf("$ groupctl %s\n%s", strings.Join(args, " "), out)

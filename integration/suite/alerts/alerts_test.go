@@ -1,4 +1,4 @@
-package integration
+package alerts
 
 import (
 	"context"
@@ -119,7 +119,7 @@ var alertCases = []alertCase{
 				client.PollFetches(ctx).EachRecord(func(r *kgo.Record) { r.Ack(kgo.AckAccept) })
 			}
 		})
-		awaitLag(s.t, s.c, s.group, s.topic, map[int32]int64{0: 0})
+		harness.AwaitLag(s.t, s.c, s.group, s.topic, map[int32]int64{0: 0})
 		return nil
 	}},
 	// It trails by a growing number of records.
@@ -154,7 +154,7 @@ var alertCases = []alertCase{
 	{group: "live-resets", symptom: keepsRebalancing, verdict: explain.LiveReset, start: func(s *scene) func(explain.Verdict) {
 		s.write(s.client(), 0, "a", "b")
 		s.traffic()
-		startHandler(s.t, s.c, s.group, s.topic, s.group, nil, func(context.Context, *kgo.Record) error { return nil })
+		harness.StartHandler(s.t, s.c, s.group, s.topic, s.group, nil, func(context.Context, *kgo.Record) error { return nil })
 		harness.Eventually(s.t, "the member commits", func() (bool, string) { return harness.CommittedSum(s.t, s.c, s.group) > 0, "" })
 		s.onceRecorded(func(ctx context.Context) {
 			for range 4 {
@@ -180,7 +180,7 @@ var alertCases = []alertCase{
 func TestAlertMatrix(t *testing.T) {
 	cluster.Full(t) // not parallel, because the rules see every delay twenty times as long
 	c := cluster.Start(t, cluster.WithNodes(1), cluster.WithPatience())
-	ctl, recorded := buildGroupctl(t, c), make(chan struct{})
+	ctl, recorded := harness.BuildGroupctl(t, c), make(chan struct{})
 	var activity sync.WaitGroup
 	resolve := map[string]func(explain.Verdict){}
 	for _, test := range alertCases {
@@ -202,7 +202,7 @@ func TestAlertMatrix(t *testing.T) {
 	outage := r.now()
 	for _, test := range alertCases {
 		var d explain.Diagnosis
-		ctl.run(t, 0, &d, "group", "explain", test.group, "--for", "1ms", "--stall-after", "10s")
+		ctl.Run(t, 0, &d, "group", "explain", test.group, "--for", "1ms", "--stall-after", "10s")
 		v := d.Verdicts[0]
 		t.Logf("%s: %s (%s): %s %s", test.group, v.Cause, v.Sure, v.Says, v.Do)
 		if v.Cause != test.verdict {

@@ -86,7 +86,7 @@ func BenchmarkByKeyVersusParallelConsumer(b *testing.B) {
 }
 
 func parallelConsumer(cfg byKeyConfig) *exec.Cmd {
-	const output = "../../.cache/parallelconsumer/"
+	const output = "../../../.cache/parallelconsumer/"
 	return exec.Command("java", "-Xmx512m", "-cp", output+"classes:"+output+"libs/*", "Handle",
 		strings.Join(cfg.Seeds, ","), cfg.Topic, cfg.Group, strconv.Itoa(cfg.Concurrency), strconv.FormatInt(cfg.Pause.Milliseconds(), 10),
 		strconv.FormatInt(cfg.Before, 10), strconv.FormatInt(cfg.Measured, 10))

@@ -34,7 +34,7 @@ const (
 func TestStandbyFailover(t *testing.T) {
 	cluster.Full(t)
 	binary := filepath.Join(t.TempDir(), "standby")
-	if out, err := exec.Command("go", "build", "-C", "../..", "-buildvcs=false", "-o", binary, "./examples/standby").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-C", "../../..", "-buildvcs=false", "-o", binary, "./examples/standby").CombinedOutput(); err != nil {
 		t.Fatalf("building the example: %v: %s", err, out)
 	}
 	c := cluster.Start(t, cluster.WithNodes(1), cluster.WithPatience())

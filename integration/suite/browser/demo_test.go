@@ -14,12 +14,15 @@ import (
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+
+	"github.com/groupkit/groupkit/integration/cluster"
 )
 
 func TestDemo(t *testing.T) { tour(t, open(t, startDemo(t))) }
 
 // The static site of `make playground` offers the same tour, and loads nothing from elsewhere.
 func TestDemoAsWebAssembly(t *testing.T) {
+	cluster.Full(t)
 	dir := filepath.Join(t.TempDir(), "playground")
 	runInRoot(t, "make", "playground", "PLAYGROUND="+dir)
 	server := httptest.NewServer(http.FileServer(http.Dir(dir)))
@@ -34,6 +37,7 @@ func TestDemoAsWebAssembly(t *testing.T) {
 }
 
 func TestDemoButtonsKeepTheirLabelsWhole(t *testing.T) {
+	cluster.Full(t)
 	const broken = `[...document.querySelectorAll('.switches button')].filter(button => {
 		const label = document.createRange()
 		label.selectNodeContents(button)
@@ -52,6 +56,7 @@ func TestDemoButtonsKeepTheirLabelsWhole(t *testing.T) {
 }
 
 func TestDemoPicture(t *testing.T) {
+	cluster.Full(t)
 	if os.Getenv("GROUPKIT_DOCS") == "" {
 		t.Skip("GROUPKIT_DOCS=1 regenerates docs/images/elections.png")
 	}

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+
+	"github.com/groupkit/groupkit/integration/cluster"
 )
 
 // obscuredLabels lists the labels of the time axis that overlap or are clipped.
@@ -18,6 +20,7 @@ const obscuredLabels = `(() => {
 
 // Reports are legible on phones and desktops, in light and dark mode, and load nothing else.
 func TestReports(t *testing.T) {
+	cluster.Full(t)
 	dir := writeReports(t)
 	for _, name := range []string{"crowd", "hostile", "hidden"} {
 		t.Run(name, func(t *testing.T) {
@@ -42,6 +45,7 @@ func TestReports(t *testing.T) {
 }
 
 func TestReportPicture(t *testing.T) {
+	cluster.Full(t)
 	if os.Getenv("GROUPKIT_DOCS") == "" {
 		t.Skip("GROUPKIT_DOCS=1 regenerates docs/images/explain.png")
 	}

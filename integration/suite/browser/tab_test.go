@@ -17,7 +17,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-const root = "../.."
+const root = "../../.."
 
 //go:embed contrast.js
 var lowContrast string

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/groupkit/groupkit/integration/internal/ledger"
+	"github.com/groupkit/groupkit/integration/suite/internal/ledger"
 )
 
 const (

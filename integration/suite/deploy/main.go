@@ -36,7 +36,7 @@ import (
 	"syscall"
 
 	"github.com/groupkit/groupkit/integration/cluster"
-	"github.com/groupkit/groupkit/integration/internal/peers"
+	"github.com/groupkit/groupkit/integration/suite/internal/peers"
 )
 
 func main() {

@@ -7,8 +7,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/groupkit/groupkit/integration/internal/ledger"
 	"github.com/groupkit/groupkit/integration/internal/subprocess"
+	"github.com/groupkit/groupkit/integration/suite/internal/ledger"
 )
 
 // stopTimeout is how long a member may take to stop before it is killed, as in Kubernetes.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/groupkit/groupkit/integration/internal/peers"
+	"github.com/groupkit/groupkit/integration/suite/internal/peers"
 	"github.com/groupkit/groupkit/member"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/groupkit/groupkit/integration/internal/ledger"
+	"github.com/groupkit/groupkit/integration/suite/internal/ledger"
 )
 
 func TestTheTableHasARowForEachSetup(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/integration/internal/peers"
+	"github.com/groupkit/groupkit/integration/suite/internal/peers"
 	"github.com/groupkit/groupkit/member"
 )
 

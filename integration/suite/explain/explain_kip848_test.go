@@ -1,4 +1,4 @@
-package integration
+package explain
 
 import (
 	"context"
@@ -42,7 +42,7 @@ func startLogging(t *testing.T, c *cluster.Cluster, g *explaintest.Group, name s
 	cfg := member.Config{Group: g.Name, Topics: []string{g.Topic}, GroupProtocol: member.ConsumerProtocol}
 	cfg.Logger = w.log.Logger()
 	cfg.Client = []kgo.Opt{
-		kgo.SeedBrokers(c.Seeds()...), kgo.ClientID(name), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.Dialer(cutBy(&w.cut)),
+		kgo.SeedBrokers(c.Seeds()...), kgo.ClientID(name), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.Dialer(harness.CutBy(&w.cut)),
 	}
 	m, err := member.New(cfg)
 	if err != nil {

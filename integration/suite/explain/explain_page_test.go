@@ -1,4 +1,4 @@
-package integration
+package explain
 
 import (
 	"bytes"
@@ -12,16 +12,17 @@ import (
 	"testing"
 	"time"
 
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/simulate/explaintest"
 )
 
-const explainPage = "../docs/groupctl/rebalances.md"
+const explainPage = "../../../docs/groupctl/rebalances.md"
 
 var explainPageMu sync.Mutex
 
 // documentExplain writes groupctl's output for the group into the manual, if that has a block with
 // this name.
-func documentExplain(t *testing.T, ctl groupctl, g *explaintest.Group, name string, recorded time.Duration) {
+func documentExplain(t *testing.T, ctl harness.Groupctl, g *explaintest.Group, name string, recorded time.Duration) {
 	begin := "<!-- seen: " + name + " -->\n```console\n"
 	if page, err := os.ReadFile(explainPage); err != nil || !strings.Contains(string(page), begin) {
 		return
@@ -29,7 +30,7 @@ func documentExplain(t *testing.T, ctl groupctl, g *explaintest.Group, name stri
 	events := filepath.Join(t.TempDir(), "members.jsonl")
 	writeLogs(t, events)
 	lasts := recorded - time.Second
-	command := exec.CommandContext(t.Context(), ctl.path, "-b", strings.Join(ctl.c.Seeds(), ","), "group", "explain", g.Name,
+	command := exec.CommandContext(t.Context(), ctl.Path, "-b", strings.Join(ctl.Cluster.Seeds(), ","), "group", "explain", g.Name,
 		"--for", lasts.String(), "--since", "1s", "--events", events)
 	// Write the logs as late as possible, because members start during the recording.
 	defer time.AfterFunc(lasts-2*time.Second, func() { writeLogs(t, events, g.Logs()...) }).Stop()

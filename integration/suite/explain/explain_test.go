@@ -1,4 +1,4 @@
-package integration
+package explain
 
 import (
 	"bytes"
@@ -41,7 +41,7 @@ func TestExplainFindsTheCause(t *testing.T) {
 			g := newExplainGroup(t, c)
 			opts := explaintest.Options{OffsetsLog: true, Limits: busyMachine}
 			if os.Getenv("GROUPKIT_DOCS") == "1" {
-				ctl := buildGroupctl(t, c)
+				ctl := harness.BuildGroupctl(t, c)
 				opts.During = func(d time.Duration) { documentExplain(t, ctl, g, test.Name, d) }
 			}
 			diagnoses := test.Run(g, opts)
@@ -86,7 +86,7 @@ type explainEnv struct {
 
 func (e explainEnv) Client(id string, opts ...kgo.Opt) (*kgo.Client, func(bool)) {
 	var cut atomic.Bool
-	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(e.c.Seeds()...), kgo.ClientID(id), kgo.Dialer(cutBy(&cut))}, opts...)...)
+	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(e.c.Seeds()...), kgo.ClientID(id), kgo.Dialer(harness.CutBy(&cut))}, opts...)...)
 	if err != nil {
 		e.t.Fatal(err)
 	}

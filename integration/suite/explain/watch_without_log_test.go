@@ -1,4 +1,4 @@
-package integration
+package explain
 
 import (
 	"fmt"
@@ -37,18 +37,18 @@ func TestWatchAndExplainWithoutTheLog(t *testing.T) {
 		}
 	}
 	group := harness.UniqueName(t, "group")
-	startReader(t, c, group, topic)
-	w := startWatch(t, c, inspect.Watched{GroupNames: []string{group}})
-	w.await(t, "the log may not be read", func(e watch.Event) bool {
+	harness.StartReader(t, c, group, topic)
+	w := harness.StartWatch(t, c, inspect.Watched{GroupNames: []string{group}})
+	w.Await(t, "the log may not be read", func(e watch.Event) bool {
 		return e.Sight != nil && e.Sight.Part == "log" && e.Sight.Code == string(inspect.CodeNotAuthorized)
 	})
-	w.await(t, "the group has a member", func(e watch.Event) bool {
+	w.Await(t, "the group has a member", func(e watch.Event) bool {
 		has := func(g watch.Group) bool { return g.Group == group && len(g.Members) == 1 }
 		return e.Snapshot != nil && slices.ContainsFunc(e.Snapshot.Groups, has) || e.Generation != nil && e.Generation.Members == 1 ||
 			e.Group != nil && e.Group.Members != nil && *e.Group.Members == 1
 	})
-	startReader(t, c, group, topic, kgo.ClientID("second"))
-	e := w.await(t, "a member joined", func(e watch.Event) bool {
+	harness.StartReader(t, c, group, topic, kgo.ClientID("second"))
+	e := w.Await(t, "a member joined", func(e watch.Event) bool {
 		return e.Generation != nil && slices.ContainsFunc(e.Generation.Joined, func(m watch.MemberRef) bool { return m.ClientID == "second" })
 	})
 	if e.Generation.Source != watch.SourcePoll || e.Generation.To != nil || e.Generation.ToLeader != nil {
@@ -83,7 +83,7 @@ func memberLogsReplaceTheOffsetsLog(t *testing.T, c *cluster.Cluster) {
 		args = append(args, "--events", path)
 	}
 	var found explain.Diagnosis
-	answer := buildGroupctl(t, c).run(t, 0, &found, args...)
+	answer := harness.BuildGroupctl(t, c).Run(t, 0, &found, args...)
 	if len(found.Verdicts) == 0 {
 		t.Fatalf("got %+v, want a verdict", found)
 	}
@@ -99,7 +99,7 @@ func memberLogsReplaceTheOffsetsLog(t *testing.T, c *cluster.Cluster) {
 // watchAndExplainCreateNothing inspects a group while __consumer_offsets does not exist, both with
 // and without the right to see that.
 func watchAndExplainCreateNothing(t *testing.T, c *cluster.Cluster) {
-	deleteOffsetsTopic(t, c)
+	harness.DeleteOffsetsTopic(t, c)
 	in, admin := inspect.New(harness.NewClient(t, c)), kadm.NewClient(harness.NewClient(t, c))
 	hidden := kadm.NewACLs().Topics("__consumer_offsets").Deny("User:ANONYMOUS").DenyHosts("*").Operations(kadm.OpDescribe).ResourcePatternType(kadm.ACLPatternLiteral)
 	explained := func(code inspect.Code) {
@@ -108,13 +108,13 @@ func watchAndExplainCreateNothing(t *testing.T, c *cluster.Cluster) {
 			t.Errorf("want the error %s, got %v, %+v", code, err, answer)
 		}
 	}
-	startWatch(t, c, inspect.Watched{GroupNames: []string{"nobody"}}).await(t, "the group is absent", func(e watch.Event) bool {
+	harness.StartWatch(t, c, inspect.Watched{GroupNames: []string{"nobody"}}).Await(t, "the group is absent", func(e watch.Event) bool {
 		return e.Snapshot != nil && slices.Contains(e.Snapshot.Absent, "nobody")
 	})
 	explained(inspect.CodeGroupNotFound)
-	ctl := buildGroupctl(t, c)
+	ctl := harness.BuildGroupctl(t, c)
 	dumped := func(exit int) inspect.Code {
-		a := ctl.run(t, exit, nil, "offsets", "dump", "nobody")
+		a := ctl.Run(t, exit, nil, "offsets", "dump", "nobody")
 		if len(a.Errors) != 1 {
 			t.Fatalf("got %+v, want one error", a)
 		}
@@ -126,7 +126,7 @@ func watchAndExplainCreateNothing(t *testing.T, c *cluster.Cluster) {
 	if created, err := admin.CreateACLs(t.Context(), hidden); err != nil || created[0].Err != nil {
 		t.Fatalf("creating the ACL: %v: %+v", err, created)
 	}
-	startWatch(t, c, inspect.Watched{Elections: true, GroupNames: []string{"nobody"}}).await(t, "the group's existence is unknown", func(e watch.Event) bool {
+	harness.StartWatch(t, c, inspect.Watched{Elections: true, GroupNames: []string{"nobody"}}).Await(t, "the group's existence is unknown", func(e watch.Event) bool {
 		return e.Sight != nil && e.Sight.Part == "group nobody" && e.Sight.Lost
 	})
 	explained(inspect.CodeNotAuthorized)

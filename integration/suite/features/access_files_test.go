@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -39,7 +39,7 @@ func TestGroupctlAcceptsTheClientFilesOfKafkasTools(t *testing.T) {
 	t.Parallel()
 	authority := kafkatest.NewAuthority(t)
 	c := startForFiles(t, authority)
-	g := buildGroupctl(t, c)
+	g := harness.BuildGroupctl(t, c)
 	folder := t.TempDir()
 	certificate, key := authority.Issue(t, "client")
 	shared := map[string]string{
@@ -71,7 +71,7 @@ func TestGroupctlAcceptsTheClientFilesOfKafkasTools(t *testing.T) {
 		running.Go(func() {
 			defer func() { <-slots }()
 			path := filepath.Join(folder, fmt.Sprintf("%d.properties", i))
-			if out, err := g.listsGroups(t.Context(), path); err != nil {
+			if out, err := groupctlListsGroups(t, g.Context(), path); err != nil {
 				t.Errorf("%s: groupctl: %v\n%s", file.name, err, out)
 			}
 			if file.toolRejects {
@@ -221,10 +221,10 @@ func tlsFiles(authority, certificate, key string) []clientFile {
 	)
 }
 
-func (g groupctl) listsGroups(ctx context.Context, config string) (string, error) {
+func groupctlListsGroups(g harness.Groupctl, ctx context.Context, config string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, harness.Patience)
 	defer cancel()
-	command := exec.CommandContext(ctx, g.path, "--config", config, "--timeout", "1m", "group", "list")
+	command := exec.CommandContext(ctx, g.Path, "--config", config, "--timeout", "1m", "group", "list")
 	command.Env = append(os.Environ(), "KAFKA_PASSWORD=secret")
 	out, err := command.CombinedOutput()
 	if err == nil && !strings.Contains(string(out), "readers") {

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"bufio"
@@ -20,7 +20,7 @@ import (
 
 // groupctlLogsIn runs one command on every listener, and then every command.
 func groupctlLogsIn(t *testing.T, c *cluster.Cluster, authority *kafkatest.Authority) {
-	g := buildGroupctl(t, c)
+	g := harness.BuildGroupctl(t, c)
 	folder := t.TempDir()
 	certificate, key := authority.Issue(t, "full")
 	jaas := `org.apache.kafka.common.security.scram.ScramLoginModule required username="full" password="` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(secret) + `";`
@@ -97,14 +97,14 @@ type groupctlTest struct {
 
 func plainAs(user string) string { return "--sasl plain --password-file @password --user " + user }
 
-func (test groupctlTest) command(ctx context.Context, g groupctl, folder string) *exec.Cmd {
+func (test groupctlTest) command(ctx context.Context, g harness.Groupctl, folder string) *exec.Cmd {
 	args := strings.Fields(strings.ReplaceAll(test.login, "@", folder+"/"))
 	// A loaded machine needs more than the default timeout.
-	args = append(args, "--timeout", "1m", "-b", strings.Join(g.c.ListenerSeeds(test.listener), ","))
-	return exec.CommandContext(ctx, g.path, append(args, strings.Fields(test.args)...)...)
+	args = append(args, "--timeout", "1m", "-b", strings.Join(g.Cluster.ListenerSeeds(test.listener), ","))
+	return exec.CommandContext(ctx, g.Path, append(args, strings.Fields(test.args)...)...)
 }
 
-func (test groupctlTest) run(t *testing.T, g groupctl, folder string) {
+func (test groupctlTest) run(t *testing.T, g harness.Groupctl, folder string) {
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	out, err := test.command(ctx, g, folder).CombinedOutput()
@@ -127,7 +127,7 @@ func (test groupctlTest) check(t *testing.T, out []byte, err error) {
 }
 
 // watchIsInterrupted reads a watch until it prints the expected text, and then interrupts it.
-func watchIsInterrupted(t *testing.T, test groupctlTest, g groupctl, folder string) {
+func watchIsInterrupted(t *testing.T, test groupctlTest, g harness.Groupctl, folder string) {
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	command := test.command(ctx, g, folder)

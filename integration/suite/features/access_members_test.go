@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -117,7 +117,7 @@ func membersReportJoinErrors(t *testing.T, c *cluster.Cluster) {
 	}
 	allow(kadm.NewACLs().Topics("orders"))
 	harness.Eventually(t, "records are handled", func() (bool, string) {
-		produceValues(t, c, "orders", "value", 2)
+		harness.ProduceValues(t, c, "orders", "value", 2)
 		position := int64(-1)
 		for _, p := range m.Partitions() {
 			position = max(position, p.Position)

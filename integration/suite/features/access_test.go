@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -136,8 +136,8 @@ func startSecured(t *testing.T, authority *kafkatest.Authority) *cluster.Cluster
 		shares, err2 := super.ShareCoordinators(ctx, inspect.ShareKey("jobs", [16]byte{1}, 0))
 		return err == nil && err2 == nil && transactions.Err() == nil && shares.Err() == nil, fmt.Sprint(err, err2, transactions.Err(), shares.Err())
 	})
-	startReader(t, c, "workers", "orders")
-	startReader(t, c, "workers-848", "orders", kgo.ServerSideBalancer())
+	harness.StartReader(t, c, "workers", "orders")
+	harness.StartReader(t, c, "workers-848", "orders", kgo.ServerSideBalancer())
 	startSharer(t, c, "sharers", "orders")
 	streamer := startStreamsMember(t, c, "streamers", "orders")
 	harness.Eventually(t, "the streams group has committed", func() (bool, string) {
@@ -151,7 +151,7 @@ func startSecured(t *testing.T, authority *kafkatest.Authority) *cluster.Cluster
 	for _, view := range []string{"classic group", "consumer group", "share group", "streams group"} {
 		harness.Eventually(t, "the "+view+" is complete", func() (bool, string) {
 			// A share group starts at the log end, and has no offset until it receives a record.
-			produceValues(t, c, "orders", "value", 2)
+			harness.ProduceValues(t, c, "orders", "value", 2)
 			reported, err := views[view](ctx, super)
 			return err == nil && reported.summary == complete[view], fmt.Sprint(err, reported)
 		})
@@ -216,5 +216,5 @@ func demoteLeaders(t *testing.T, ctx context.Context, admin *kadm.Client, topic 
 // startStuck starts a member of the group "stuck", which owns partitions and never commits.
 func startStuck(t *testing.T, c *cluster.Cluster) {
 	t.Helper()
-	startReader(t, c, "stuck", "orders", kgo.DisableAutoCommit())
+	harness.StartReader(t, c, "stuck", "orders", kgo.DisableAutoCommit())
 }

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"cmp"
@@ -35,15 +35,15 @@ func TestLeadershipSurvivesItsCoordinator(t *testing.T) {
 	in := inspect.New(harness.NewClient(t, c))
 	classic := &team{t: t, name: harness.UniqueName(t, "classic"), ledger: harness.NewLedger(t)}
 	first := *coordinatorOf(t, in, classic.name).Coordinator
-	leadersOf(t, in, "__consumer_offsets", func(rows []inspect.Partition) bool { return len(rows[0].ISR) == 3 })
+	harness.LeadersOf(t, in, "__consumer_offsets", func(rows []inspect.Partition) bool { return len(rows[0].ISR) == 3 })
 	// Fetches from the frozen broker would make kgo refresh its metadata, and hide the fault.
 	topic := topicNotLedBy(t, c, first)
 	produced := produceLive(t, c, topic)
 
-	var members []*runner
-	books := map[string]*recordLog{classic.name: newRecordLog()}
+	var members []*harness.Runner
+	books := map[string]*harness.RecordLog{classic.name: harness.NewRecordLog()}
 	for i := range 2 {
-		members = append(members, startRunner(t, c, classic.name, topic, books[classic.name], func(cfg *member.Config) {
+		members = append(members, harness.StartRunner(t, c, classic.name, topic, books[classic.name], func(cfg *member.Config) {
 			cfg.Protocols, cfg.Lead = []member.Protocol{{Assignor: byPartitionNumber}}, classic.lead(i)
 			cfg.Client = append(cfg.Client, kgo.SessionTimeout(session), kgo.RebalanceTimeout(session+session/3), kgo.HeartbeatInterval(3*time.Second))
 		}))
@@ -52,8 +52,8 @@ func TestLeadershipSurvivesItsCoordinator(t *testing.T) {
 	if !harness.Benchmarking() {
 		harness.SetGroupConfig(t, c, serverSide, "consumer.session.timeout.ms", "60000") // the brokers' maximum
 	}
-	books[serverSide] = newRecordLog()
-	members = append(members, startRunner(t, c, serverSide, topic, books[serverSide], func(cfg *member.Config) {
+	books[serverSide] = harness.NewRecordLog()
+	members = append(members, harness.StartRunner(t, c, serverSide, topic, books[serverSide], func(cfg *member.Config) {
 		cfg.GroupProtocol = member.ConsumerProtocol
 	}))
 	const electionSession = 10 * time.Second
@@ -69,7 +69,7 @@ func TestLeadershipSurvivesItsCoordinator(t *testing.T) {
 		for group, b := range books {
 			harness.Eventually(t, group+" commits new records", func() (bool, string) {
 				committed, err := committedTotal(t, c, group)
-				return committed > upTo && int64(b.distinct()) > upTo, fmt.Sprintf("%d of %d, %v", committed, upTo, err)
+				return committed > upTo && int64(b.Distinct()) > upTo, fmt.Sprintf("%d of %d, %v", committed, upTo, err)
 			})
 		}
 		harness.Eventually(t, "the inspector names the coordinator and the leaders", func() (bool, string) {
@@ -80,7 +80,7 @@ func TestLeadershipSurvivesItsCoordinator(t *testing.T) {
 				return false, err.Error()
 			}
 			group, elected := answer.Data[0], answer.Data[1]
-			leader := slices.IndexFunc(members, (*runner).Leading)
+			leader := slices.IndexFunc(members, (*harness.Runner).Leading)
 			if leader < 0 || group.Leader == nil || elected.Elected == nil || elected.Elected.Member == nil {
 				return false, fmt.Sprintf("%+v", answer)
 			}
@@ -93,7 +93,7 @@ func TestLeadershipSurvivesItsCoordinator(t *testing.T) {
 	// failOver waits for the broker that Kafka elects after former, and for the groups to work with it.
 	failOver := func(fault string, former int32, inject func()) (successor int32) {
 		t.Helper()
-		successor = nextLeader(partitionOf(t, in, "__consumer_offsets", 0), former)
+		successor = harness.NextLeader(partitionOf(t, in, "__consumer_offsets", 0), former)
 		began := time.Now()
 		inject()
 		harness.Eventually(t, "the inspector names the next coordinator", func() (bool, string) {
@@ -104,7 +104,7 @@ func TestLeadershipSurvivesItsCoordinator(t *testing.T) {
 				return false, err.Error()
 			}
 			row := answer.Data[0]
-			return row.Agrees != nil && *row.Agrees && *row.Coordinator == successor, fmt.Sprintf("%s, %v", show(row.Coordinator), answer.Errors)
+			return row.Agrees != nil && *row.Agrees && *row.Coordinator == successor, fmt.Sprintf("%s, %v", harness.Show(row.Coordinator), answer.Errors)
 		})
 		moved := time.Now()
 		time.Sleep(time.Until(began.Add(electionSession))) // a lease from the former coordinator has ended by then
@@ -119,7 +119,7 @@ func TestLeadershipSurvivesItsCoordinator(t *testing.T) {
 			time.Sleep(time.Until(began.Add(session)))
 		}
 		for _, m := range members {
-			for _, e := range m.allEvents() {
+			for _, e := range m.AllEvents() {
 				if e.Time.After(began) && slices.Contains([]member.EventKind{member.EventFenced, member.EventLost, member.EventRevoked, member.EventResigned}, e.Kind) {
 					t.Errorf("%s: a member of %s got the event %s (%v), want it undisturbed", fault, e.Group, e.Kind, e.Err)
 				}
@@ -138,7 +138,7 @@ func TestLeadershipSurvivesItsCoordinator(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"__consumer_offsets", topic} {
-		leadersOf(t, in, name, func(rows []inspect.Partition) bool {
+		harness.LeadersOf(t, in, name, func(rows []inspect.Partition) bool {
 			return !slices.ContainsFunc(rows, func(p inspect.Partition) bool { return len(p.ISR) < 3 })
 		})
 	}
@@ -154,7 +154,7 @@ func TestLeadershipSurvivesItsCoordinator(t *testing.T) {
 	classic.ledger.Check(t)
 	election.ledger.Check(t)
 	for group, b := range books {
-		if twice := b.redelivered(); len(twice) > 0 {
+		if twice := b.Redelivered(); len(twice) > 0 {
 			t.Errorf("%s: %d records were redelivered, want none", group, len(twice))
 		}
 	}

@@ -1,15 +1,12 @@
-package integration
+package features
 
 import (
 	"context"
 	"fmt"
-	"math"
-	"math/rand/v2"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -17,77 +14,6 @@ import (
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
-
-// groupNames returns at least 1,000 names that cover the edge cases of the hash.
-func groupNames() []string {
-	random := rand.New(rand.NewPCG(1, 2))
-	from := func(alphabet string, length int) string {
-		runes := []rune(alphabet)
-		var b strings.Builder
-		for range length {
-			b.WriteRune(runes[random.IntN(len(runes))])
-		}
-		return b.String()
-	}
-	const ascii = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
-	// These hash to MinInt32, which has no absolute value.
-	names := []string{"polygenelubricants", "GydZG_", "DESIGNING WORKHOUSES"}
-	// Very short names, and characters that are easily lost.
-	names = append(names, " ", "  ", ".", "-", "--help", "a", "0", "\t", "\n", "\\", "/", "\"", "a b", "\u200b", "\ufeff", "\uffff", "e\u0301", "é")
-	for i := range 250 {
-		names = append(names,
-			from(ascii, 1+i%40),
-			from("日本語消费者组분산처리かなカナ漢字", 1+i%30),
-			from("😀🦜🎉👩‍👩‍👧‍👦𝔾𝕣𝕠𝕦𝕡🏴", 1+i%20),
-			from(ascii+"éßø日😀", 249))
-	}
-	for i := 0; len(names) < 1400; i++ {
-		if name := fmt.Sprintf("orders-%d", i); inspect.Hash(name) < 0 {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
-func computedCoordinatorMatchesFindCoordinator(t *testing.T, c *cluster.Cluster) {
-	client := harness.NewClient(t, c)
-	names := groupNames()
-	others := kadm.NewClient(harness.NewClient(t, c))
-	var answer inspect.Answer[[]inspect.Coordinator]
-	harness.Eventually(t, "all computed coordinators match FindCoordinator", func() (bool, string) {
-		var err error
-		answer, err = inspect.New(client).Coordinators(t.Context(), names...)
-		if err != nil || answer.Err() != nil || len(answer.Warnings) > 0 {
-			return false, fmt.Sprint(err, answer.Err(), answer.Warnings)
-		}
-		// Cross-check with kadm and another client.
-		named := others.FindGroupCoordinators(t.Context(), names...)
-		for _, row := range answer.Data {
-			brokers := named[row.Name]
-			if brokers.Err != nil {
-				return false, fmt.Sprintf("%q: %v", row.Name, brokers.Err)
-			}
-			if row.Leader == nil || *row.Leader != brokers.NodeID || row.Coordinator == nil || *row.Coordinator != brokers.NodeID || row.Agrees == nil || !*row.Agrees {
-				return false, fmt.Sprintf("%q with hash %d in partition %d: leader %v, FindCoordinator %d", row.Name, row.Hash, *row.Partition, show(row.Leader), brokers.NodeID)
-			}
-		}
-		return true, ""
-	})
-	rows := map[string]inspect.Coordinator{}
-	negative, smallest := 0, 0
-	for _, row := range answer.Data {
-		rows[row.Name] = row
-		if row.Hash < 0 {
-			negative++
-		}
-		if row.Hash == math.MinInt32 {
-			smallest++
-		}
-	}
-	if len(rows) < 1000 || negative < 300 || smallest < 3 {
-		t.Errorf("got %d names, %d negative hashes and %d of MinInt32; want at least 1000, 300 and 3", len(rows), negative, smallest)
-	}
-}
 
 func TestComputedOffsetsPartitionStoresTheGroup(t *testing.T) {
 	t.Parallel()
@@ -145,44 +71,10 @@ func TestComputedOffsetsPartitionStoresTheGroup(t *testing.T) {
 	}
 }
 
-// deleteOffsetsTopic resets a cluster to the state before its first group.
-func deleteOffsetsTopic(t *testing.T, c *cluster.Cluster) {
-	client := harness.NewClient(t, c)
-	if _, err := kadm.NewClient(client).DeleteTopic(t.Context(), "__consumer_offsets"); err != nil {
-		t.Fatal(err)
-	}
-	// Check every broker. One with stale metadata would allow a FindCoordinator request, which
-	// recreates the topic.
-	harness.Eventually(t, "the offsets topic is gone", func() (bool, string) {
-		for _, id := range c.NodeIDs() {
-			req := kmsg.NewPtrMetadataRequest()
-			topic := kmsg.NewMetadataRequestTopic()
-			topic.Topic = kmsg.StringPtr("__consumer_offsets")
-			req.Topics = append(req.Topics, topic)
-			resp, err := client.Broker(int(id)).RetriableRequest(t.Context(), req)
-			if err != nil {
-				return false, err.Error()
-			}
-			if code := resp.(*kmsg.MetadataResponse).Topics[0].ErrorCode; code != kerr.UnknownTopicOrPartition.Code {
-				return false, fmt.Sprintf("broker %d: %v", id, kerr.ErrorForCode(code))
-			}
-			// Coordinators unload their groups slightly later.
-			resp, err = client.Broker(int(id)).RetriableRequest(t.Context(), kmsg.NewPtrListGroupsRequest())
-			if err != nil {
-				return false, err.Error()
-			}
-			if listed := resp.(*kmsg.ListGroupsResponse); listed.ErrorCode != 0 || len(listed.Groups) > 0 {
-				return false, fmt.Sprintf("broker %d lists %d groups, %v", id, len(listed.Groups), kerr.ErrorForCode(listed.ErrorCode))
-			}
-		}
-		return true, ""
-	})
-}
-
 // offsetsTopicIsCreatedOnRequest looks up a coordinator in a cluster without the offsets topic.
 func offsetsTopicIsCreatedOnRequest(t *testing.T, c *cluster.Cluster) {
 	client := harness.NewClient(t, c)
-	deleteOffsetsTopic(t, c)
+	harness.DeleteOffsetsTopic(t, c)
 	exists := func() bool {
 		answer, err := inspect.New(client).Partitions(t.Context(), "__consumer_offsets")
 		return err == nil && len(answer.Data) > 0
@@ -218,11 +110,11 @@ func coordinatorIsReplaced(t *testing.T, c *cluster.Cluster) {
 	const partitions, batch = 6, 300
 	topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
 	in := inspect.New(harness.NewClient(t, c))
-	first, second := startReader(t, c, group, topic), startReader(t, c, group, topic)
+	first, second := harness.StartReader(t, c, group, topic), harness.StartReader(t, c, group, topic)
 	harness.WaitStable(t, c, group, topic, 2, partitions) // or the first reads everything before the second joins
-	produceValues(t, c, topic, "before", batch)
+	harness.ProduceValues(t, c, topic, "before", batch)
 	harness.Eventually(t, "both readers read", func() (bool, string) {
-		return first.count()+second.count() >= batch && first.count() > 0 && second.count() > 0, fmt.Sprint(first.count(), second.count())
+		return first.Count()+second.Count() >= batch && first.Count() > 0 && second.Count() > 0, fmt.Sprint(first.Count(), second.Count())
 	})
 
 	before := coordinatorOf(t, in, group)
@@ -231,8 +123,8 @@ func coordinatorIsReplaced(t *testing.T, c *cluster.Cluster) {
 	if *before.Leader != killed || !*before.Agrees {
 		t.Fatalf("got %+v, want the partition leader as the coordinator", before)
 	}
-	want := nextLeader(replicas, killed)
-	kill(t, c, killed)
+	want := harness.NextLeader(replicas, killed)
+	harness.Kill(t, c, killed)
 
 	var after inspect.Coordinator
 	harness.Eventually(t, "another broker coordinates the group", func() (bool, string) {
@@ -241,15 +133,15 @@ func coordinatorIsReplaced(t *testing.T, c *cluster.Cluster) {
 			return false, err.Error()
 		}
 		after = answer.Data[0]
-		return after.Agrees != nil && *after.Agrees && *after.Leader != killed, fmt.Sprintf("%s %v", show(after.Leader), answer.Errors)
+		return after.Agrees != nil && *after.Agrees && *after.Leader != killed, fmt.Sprintf("%s %v", harness.Show(after.Leader), answer.Errors)
 	})
 	if *after.Leader != want || *after.Partition != *before.Partition || *after.LeaderEpoch <= *before.LeaderEpoch {
 		t.Errorf("partition %d moved from broker %d in epoch %d to %d in epoch %d, want %d: replicas %v, ISR %v",
 			*after.Partition, *before.Leader, *before.LeaderEpoch, *after.Leader, *after.LeaderEpoch, want, replicas.Replicas, replicas.ISR)
 	}
-	produceValues(t, c, topic, "after", batch)
+	harness.ProduceValues(t, c, topic, "after", batch)
 	harness.Eventually(t, "the members read every record", func() (bool, string) {
-		n := distinctValues(first, second)
+		n := harness.DistinctValues(first, second)
 		return n == 2*batch, fmt.Sprintf("%d of %d", n, 2*batch)
 	})
 	harness.Eventually(t, "the new coordinator describes the group", func() (bool, string) {
@@ -271,11 +163,4 @@ func coordinatorOf(t *testing.T, in *inspect.Inspector, group string) inspect.Co
 		return row.Agrees != nil && *row.Agrees, fmt.Sprint(answer.Errors, answer.Warnings)
 	})
 	return row
-}
-
-func show(n *int32) string {
-	if n == nil {
-		return "none"
-	}
-	return fmt.Sprint(*n)
 }

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -30,51 +30,51 @@ func TestDeadLettersAreReplayedOnlyToTheFailedGroup(t *testing.T) {
 		cfg.DeadLetterTopic, cfg.ReplayTopic, cfg.Attempts = deadLetters, back, 1
 		cfg.OnFailure = func(context.Context, member.Failure) member.Decision { return member.DeadLetter }
 	}
-	failing := newRecordLog()
-	failing.before = func(_ context.Context, r *kgo.Record) error { return errors.New("not ready for " + string(r.Value)) }
-	r := startRunner(t, c, group, topic, failing, configure)
+	failing := harness.NewRecordLog()
+	failing.Before = func(_ context.Context, r *kgo.Record) error { return errors.New("not ready for " + string(r.Value)) }
+	r := harness.StartRunner(t, c, group, topic, failing, configure)
 	harness.Eventually(t, "all records are dead-lettered", func() (bool, string) {
 		n := harness.CommittedSum(t, c, group)
 		return n == records, fmt.Sprint(n)
 	})
-	r.close(t)
+	r.MustClose(t)
 
-	fixed, other := newRecordLog(), newRecordLog()
-	startRunner(t, c, group, topic, fixed, func(cfg *member.Config) {
+	fixed, other := harness.NewRecordLog(), harness.NewRecordLog()
+	harness.StartRunner(t, c, group, topic, fixed, func(cfg *member.Config) {
 		configure(cfg)
 		cfg.OnFailure = nil
 	})
-	startRunner(t, c, harness.UniqueName(t, "group"), topic, other, nil)
-	other.awaitDistinct(t, records)
-	ctl := buildGroupctl(t, c)
+	harness.StartRunner(t, c, harness.UniqueName(t, "group"), topic, other, nil)
+	other.AwaitDistinct(t, records)
+	ctl := harness.BuildGroupctl(t, c)
 	args := []string{"dead-letters", "replay", deadLetters, "--replay-topic", back, "--error", "not ready for #"}
 	var plan deadletters.Replay
 	harness.Eventually(t, "the group reads its replay topic", func() (bool, string) {
-		a, err := ctl.tryJSON(t, 0, &plan, args...)
+		a, err := ctl.TryJSON(t, 0, &plan, args...)
 		return err == nil && plan.Letters == records, fmt.Sprint(err, a.Errors)
 	})
-	kill := exec.Command(ctl.path, append([]string{"-b", strings.Join(c.Seeds(), ",")}, append(args, "--execute", "--rate", fmt.Sprint(rate))...)...)
+	kill := exec.Command(ctl.Path, append([]string{"-b", strings.Join(c.Seeds(), ",")}, append(args, "--execute", "--rate", fmt.Sprint(rate))...)...)
 	if err := kill.Start(); err != nil {
 		t.Fatal(err)
 	}
 	harness.Eventually(t, "some records are replayed", func() (bool, string) {
-		n := fixed.distinct()
+		n := fixed.Distinct()
 		return n > 2, fmt.Sprint(n)
 	})
 	if err := kill.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
 	_ = kill.Wait()
-	ctl.run(t, 0, &plan, append(args, "--execute")...)
+	ctl.Run(t, 0, &plan, append(args, "--execute")...)
 	if !plan.Done || plan.Letters >= records || plan.Sent != plan.Letters {
 		t.Errorf("after the kill: got %+v, want a completed replay of only the remaining records", plan)
 	}
-	fixed.awaitDistinct(t, records)
+	fixed.AwaitDistinct(t, records)
 	time.Sleep(time.Second) // gives duplicates time to arrive
-	if twice := fixed.redelivered(); len(twice) > batch {
+	if twice := fixed.Redelivered(); len(twice) > batch {
 		t.Errorf("%d records were replayed twice, want at most one batch", len(twice))
 	}
-	if twice := other.redelivered(); len(twice) > 0 {
+	if twice := other.Redelivered(); len(twice) > 0 {
 		t.Errorf("another group got %d records again, want none", len(twice))
 	}
 }

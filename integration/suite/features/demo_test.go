@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"bytes"
@@ -22,10 +22,10 @@ const demoPrefix = "groupctl-demo-"
 func TestDemoOnRealBrokers(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
-	g := buildGroupctl(t, cluster.Shared(t))
+	g := harness.BuildGroupctl(t, cluster.Shared(t))
 	ctx, cancel := context.WithTimeout(t.Context(), 2*harness.Patience)
 	defer cancel()
-	command := exec.CommandContext(ctx, g.path, "demo", "--brokers", strings.Join(g.c.Seeds(), ","))
+	command := exec.CommandContext(ctx, g.Path, "demo", "--brokers", strings.Join(g.Cluster.Seeds(), ","))
 	var stdout, stderr bytes.Buffer
 	command.Stdout, command.Stderr = &stdout, &stderr
 	began := time.Now()
@@ -40,7 +40,7 @@ func TestDemoOnRealBrokers(t *testing.T) {
 			t.Errorf("the output lacks %q", want)
 		}
 	}
-	nothingLeft(t, g.c)
+	nothingLeft(t, g.Cluster)
 	if t.Failed() {
 		t.Log(stdout.String())
 	}
@@ -51,10 +51,10 @@ func TestDemoOnRealBrokers(t *testing.T) {
 func TestDemoInterrupted(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
-	g := buildGroupctl(t, cluster.Shared(t))
+	g := harness.BuildGroupctl(t, cluster.Shared(t))
 	ctx, cancel := context.WithTimeout(t.Context(), 2*harness.Patience)
 	defer cancel()
-	command := exec.CommandContext(ctx, g.path, "demo", "--brokers", strings.Join(g.c.Seeds(), ","))
+	command := exec.CommandContext(ctx, g.Path, "demo", "--brokers", strings.Join(g.Cluster.Seeds(), ","))
 	reported := &wordWatcher{word: "Kill ann", seen: make(chan struct{})}
 	command.Stdout, command.Stderr = reported, reported
 	if err := command.Start(); err != nil {
@@ -77,7 +77,7 @@ func TestDemoInterrupted(t *testing.T) {
 	if took := time.Since(interrupted); took > time.Minute {
 		t.Errorf("the demo exited after %s, want at most a minute", took)
 	}
-	nothingLeft(t, g.c)
+	nothingLeft(t, g.Cluster)
 	if t.Failed() {
 		t.Log(reported.all.String())
 	}

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -119,7 +119,7 @@ func termsOutliveTheirCoordinator(t *testing.T, c *cluster.Cluster) {
 			t.Fatal(err)
 		}
 	}
-	rows := leadersOf(t, in, "__consumer_offsets", func(rows []inspect.Partition) bool {
+	rows := harness.LeadersOf(t, in, "__consumer_offsets", func(rows []inspect.Partition) bool {
 		return !slices.ContainsFunc(rows, func(p inspect.Partition) bool { return len(p.ISR) < 3 })
 	})
 	// Choose names whose offsets partitions have the same preferred leader.
@@ -171,7 +171,7 @@ func termsOutliveTheirCoordinator(t *testing.T, c *cluster.Cluster) {
 	}
 
 	at := harness.Clock()
-	restart := kill(t, c, killed)
+	restart := harness.Kill(t, c, killed)
 	coordinates(false)
 	since("coordinator killed", at)
 	for i, m := range brief {

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -46,7 +46,7 @@ func (l *electionLab) electUnclean() {
 	if _, err := act.New(l.client).Elect(ctx, act.Unclean("")); !errors.Is(err, act.ErrConsent) {
 		l.t.Errorf("without consent: got %v, want ErrConsent", err)
 	}
-	l.ctl.run(l.t, 2, nil, "elect", "unclean", "--execute")
+	l.ctl.Run(l.t, 2, nil, "elect", "unclean", "--execute")
 	code := 0
 	preview, err := act.New(l.client).Preview(ctx, act.Unclean(""))
 	if err != nil {
@@ -56,8 +56,8 @@ func (l *electionLab) electUnclean() {
 		code = 5 // some partitions have no live replica
 	}
 	var before, after []act.Election
-	l.ctl.run(l.t, code, &before, "elect", "unclean")
-	l.ctl.run(l.t, code, &after, "elect", "unclean", "--execute", "--records-may-be-lost")
+	l.ctl.Run(l.t, code, &before, "elect", "unclean")
+	l.ctl.Run(l.t, code, &after, "elect", "unclean", "--execute", "--records-may-be-lost")
 	if len(before) == 0 {
 		l.t.Error("no partition needed the election")
 	}
@@ -71,7 +71,7 @@ func (l *electionLab) elected(before, after []act.Election) {
 	}
 	for i, row := range after {
 		shown := before[i]
-		if !row.Done || row.TopicPartition != shown.TopicPartition || row.Result != shown.Result || show(row.Predicted) != show(shown.Predicted) || show(row.To) != show(shown.Predicted) {
+		if !row.Done || row.TopicPartition != shown.TopicPartition || row.Result != shown.Result || harness.Show(row.Predicted) != harness.Show(shown.Predicted) || harness.Show(row.To) != harness.Show(shown.Predicted) {
 			l.t.Errorf("the preview was %+v and the result %+v, want the predicted leader", shown, row)
 		}
 	}
@@ -81,7 +81,7 @@ func (l *electionLab) elected(before, after []act.Election) {
 // election for some partitions and for the whole topic. Brokers learn of each change at different
 // times.
 func preferredLeadersAreRestored(t *testing.T, c *cluster.Cluster) {
-	topic := newPlacedTopic(t, c, [][]int32{{1, 2, 3}, {2, 3, 1}, {3, 1, 2}})
+	topic := harness.NewPlacedTopic(t, c, [][]int32{{1, 2, 3}, {2, 3, 1}, {3, 1, 2}})
 	client := harness.NewClient(t, c)
 	in := inspect.New(client)
 	var moves kadm.AlterPartitionAssignmentsReq
@@ -96,12 +96,12 @@ func preferredLeadersAreRestored(t *testing.T, c *cluster.Cluster) {
 			!slices.ContainsFunc(rows, func(p inspect.Partition) bool { return len(p.ISR) < 3 })
 	})
 
-	ctl := buildGroupctl(t, c)
+	ctl := harness.BuildGroupctl(t, c)
 	var rows []act.Election
 	shown := func(partitions int) {
 		t.Helper()
 		harness.Eventually(t, fmt.Sprintf("%d partitions need the election", partitions), func() (bool, string) {
-			_, err := ctl.tryJSON(t, 0, &rows, "elect", "preferred", topic)
+			_, err := ctl.TryJSON(t, 0, &rows, "elect", "preferred", topic)
 			return err == nil && len(rows) == partitions, fmt.Sprintf("%v, %+v", err, rows)
 		})
 	}
@@ -109,7 +109,7 @@ func preferredLeadersAreRestored(t *testing.T, c *cluster.Cluster) {
 	if rows[0].Done || *rows[0].From != 1 || *rows[0].Predicted != 2 || rows[0].Reason != predict.RulePreferred {
 		t.Fatalf("got %+v, want a preview of the move from broker 1 to 2", rows)
 	}
-	ctl.run(t, 0, &rows, "elect", "preferred", topic+":2,1", "--execute")
+	ctl.Run(t, 0, &rows, "elect", "preferred", topic+":2,1", "--execute")
 	if len(rows) != 2 || rows[0].Result != predict.ElectionNotNeeded || *rows[1].To != 3 || !rows[1].Done {
 		t.Fatalf("got %+v, want no election for partition 2, and leader 3 for partition 1", rows)
 	}
@@ -120,10 +120,10 @@ func preferredLeadersAreRestored(t *testing.T, c *cluster.Cluster) {
 		t.Errorf("got %+v, want leader 1 because the election did not name partition 0", p)
 	}
 	shown(1)
-	ctl.run(t, 0, &rows, "elect", "preferred", topic, "--execute")
+	ctl.Run(t, 0, &rows, "elect", "preferred", topic, "--execute")
 	if len(rows) != 1 || *rows[0].To != 2 {
 		t.Fatalf("got %+v, want one move to broker 2", rows)
 	}
 	shown(0)
-	ctl.run(t, 3, nil, "elect", "preferred", topic+":7")
+	ctl.Run(t, 3, nil, "elect", "preferred", topic+":7")
 }

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -23,7 +23,7 @@ import (
 // An elector is a candidate in this process, with its events.
 type elector struct {
 	*member.Election
-	recorder
+	harness.Recorder
 	name string
 }
 
@@ -35,7 +35,7 @@ func elect(t *testing.T, c *cluster.Cluster, election, name string, configure fu
 		Client:         []kgo.Opt{kgo.SeedBrokers(c.Seeds()...)},
 		Payload:        []byte(name),
 		SessionTimeout: 6 * time.Second,
-		OnEvent:        e.events.Add,
+		OnEvent:        e.Events.Add,
 	}
 	if configure != nil {
 		configure(&cfg)
@@ -47,7 +47,7 @@ func elect(t *testing.T, c *cluster.Cluster, election, name string, configure fu
 	t.Cleanup(func() {
 		e.leave(t)
 		if t.Failed() {
-			for _, event := range e.allEvents() {
+			for _, event := range e.AllEvents() {
 				t.Logf("%s %s generation %d %s (%s) subject %s %v", name, event.Time.Format("05.000"), event.Generation, event.Kind, event.State, event.LeaderID, event.Err)
 			}
 		}
@@ -66,7 +66,7 @@ func (e *elector) leave(t *testing.T) {
 
 // lastEvent returns the last event of a kind, and its time.
 func (e *elector) lastEvent(kind member.EventKind) (at time.Time, found member.Event) {
-	found = e.last(kind)
+	found = e.Last(kind)
 	return found.Time, found
 }
 
@@ -110,8 +110,8 @@ func TestACandidateOfHigherPriorityTakesOver(t *testing.T) {
 		return func(cfg *member.ElectionConfig) { cfg.SessionTimeout, cfg.Priority = 30*time.Second, priority }
 	}
 	election := harness.UniqueName(t, "election")
-	ctl := buildGroupctl(t, c)
-	watched := ctl.watch(t, "-o", "jsonl", "watch", "groups", election)
+	ctl := harness.BuildGroupctl(t, c)
+	watched := startGroupctlWatch(t, ctl, "-o", "jsonl", "watch", "groups", election)
 	low := elect(t, c, election, "low", ofPriority(0))
 	if awaitAgreement(t, low) != low {
 		t.Fatal("the only candidate does not lead")
@@ -134,7 +134,7 @@ func TestACandidateOfHigherPriorityTakesOver(t *testing.T) {
 	awaitShown(t, ctl, election, high, counts.Member)
 	var history inspect.OffsetsHistory
 	harness.Eventually(t, "the log shows the handover", func() (bool, string) {
-		if _, err := ctl.tryJSON(t, 0, &history, "offsets", "dump", election, "--kind", "generation"); err != nil {
+		if _, err := ctl.TryJSON(t, 0, &history, "offsets", "dump", election, "--kind", "generation"); err != nil {
 			return false, err.Error()
 		}
 		reported := electionResults(history)
@@ -162,12 +162,12 @@ func TestACandidateOfHigherPriorityTakesOver(t *testing.T) {
 
 // awaitShown waits until groupctl shows a candidate as elected, with its ballot and payload, and the
 // member that counts the votes as the group leader.
-func awaitShown(t *testing.T, ctl groupctl, election string, elected *elector, counts string) {
+func awaitShown(t *testing.T, ctl harness.Groupctl, election string, elected *elector, counts string) {
 	t.Helper()
 	leader, _ := elected.Leader()
 	harness.Eventually(t, "groupctl shows the elected candidate", func() (bool, string) {
 		var rows []inspect.Group
-		a, err := ctl.tryJSON(t, 0, &rows, "group", "describe", election)
+		a, err := ctl.TryJSON(t, 0, &rows, "group", "describe", election)
 		if err != nil {
 			return false, err.Error()
 		}
@@ -243,7 +243,7 @@ func TestElectionCoexistsWithConsumerGroupsAndRejectsConsumers(t *testing.T) {
 	if err != nil || !errors.Is(kerr.ErrorForCode(resp.ErrorCode), kerr.InconsistentGroupProtocol) {
 		t.Errorf("a consumer's JoinGroup: got %v, %v; want INCONSISTENT_GROUP_PROTOCOL", kerr.ErrorForCode(resp.ErrorCode), err)
 	}
-	startConsumer(t, c, group, topic, nil)
+	harness.StartConsumer(t, c, group, topic, nil)
 	harness.WaitStable(t, c, group, topic, 1, 4)
 	lost := elect(t, c, group, "lost", nil)
 	harness.Eventually(t, "the candidate reports why it cannot join", func() (bool, string) {

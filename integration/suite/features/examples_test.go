@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"bufio"
@@ -24,12 +24,12 @@ import (
 func TestExamplesRunOnRealKafka(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
-	binaries, err := filepath.Abs("../.cache/integration/examples") // Go does not link a current binary again
+	binaries, err := filepath.Abs("../../../.cache/integration/examples") // Go does not link a current binary again
 	if err != nil {
 		t.Fatal(err)
 	}
 	build := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", binaries+string(filepath.Separator), "./examples/...")
-	build.Dir = ".."
+	build.Dir = "../../.."
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("building the examples: %v: %s", err, out)
 	}
@@ -96,7 +96,7 @@ func TestReadmeOnRealKafka(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	binaries := t.TempDir() + string(filepath.Separator)
-	for folder, packages := range map[string][]string{".": {"./kafka"}, "..": {"./examples/quickstart", "./cmd/groupctl"}} {
+	for folder, packages := range map[string][]string{"../..": {"./kafka"}, "../../..": {"./examples/quickstart", "./cmd/groupctl"}} {
 		build := exec.Command("go", append([]string{"build", "-C", folder, "-buildvcs=false", "-o", binaries}, packages...)...)
 		if out, err := build.CombinedOutput(); err != nil {
 			t.Fatalf("build %v: %v: %s", packages, err, out)
@@ -112,7 +112,7 @@ func TestReadmeOnRealKafka(t *testing.T) {
 	runUntilCleanup(t, "leading with fencing token", binaries+"quickstart", "-brokers", address)
 	runUntilCleanup(t, ": order ", binaries+"quickstart", "-brokers", address)
 
-	readme, err := os.ReadFile("../README.md")
+	readme, err := os.ReadFile("../../../README.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -135,7 +135,7 @@ func TestReadmeOnRealKafka(t *testing.T) {
 	}
 	fresh := strings.Join(outputs, "\n")
 	if os.Getenv("GROUPKIT_DOCS") == "1" {
-		if err := os.WriteFile("../README.md", []byte(strings.Replace(string(readme), shown, fresh, 1)), 0o644); err != nil {
+		if err := os.WriteFile("../../../README.md", []byte(strings.Replace(string(readme), shown, fresh, 1)), 0o644); err != nil {
 			t.Fatal(err)
 		}
 		return

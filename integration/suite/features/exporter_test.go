@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"bytes"
@@ -95,7 +95,7 @@ func TestExporterFollowsAGroupUntilItIsDead(t *testing.T) {
 		return lagIn(t, text) >= lagIn(t, before)+101, string(text)
 	})
 
-	check := exec.Command("../scripts/promtool.sh", "check", "metrics")
+	check := exec.Command("../../../scripts/promtool.sh", "check", "metrics")
 	check.Stdin = bytes.NewReader(exporter.Text())
 	if out, err := check.CombinedOutput(); err != nil {
 		t.Errorf("promtool check metrics: %v\n%s", err, out)

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -17,7 +17,7 @@ import (
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
-	"github.com/groupkit/groupkit/integration/internal/peers"
+	"github.com/groupkit/groupkit/integration/suite/internal/peers"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -47,7 +47,7 @@ func TestMigrationFromOtherClients(t *testing.T) {
 			c := cluster.Shared(t)
 			topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
 			admin := kadm.NewClient(harness.NewClient(t, c))
-			b := newRecordLog()
+			b := harness.NewRecordLog()
 			var stops []func()
 			for range size {
 				stops = append(stops, startOldConsumer(t, c, group, topic, b, from.consume))
@@ -55,7 +55,7 @@ func TestMigrationFromOtherClients(t *testing.T) {
 			harness.WaitStable(t, c, group, topic, size, partitions)
 			written := startPacedWriter(t, c, topic, 10*time.Millisecond)
 			committed := awaitCommits(t, admin, group, topic, partitions)
-			alreadyHandled := b.counts()
+			alreadyHandled := b.Counts()
 
 			if from.stopFirst {
 				for _, stop := range stops {
@@ -64,12 +64,12 @@ func TestMigrationFromOtherClients(t *testing.T) {
 			}
 			for _, stop := range stops {
 				stop()
-				r := startRunner(t, c, group, topic, b, func(cfg *member.Config) {
+				r := harness.StartRunner(t, c, group, topic, b, func(cfg *member.Config) {
 					cfg.Protocols = from.protocols
 					cfg.Client = append([]kgo.Opt{kgo.SeedBrokers(c.Seeds()...)}, from.options...)
 				})
 				harness.Eventually(t, "the new member has partitions", func() (bool, string) { return r.Health().Owned > 0, r.Health().String() })
-				b.awaitMore(t, 100)
+				b.AwaitMore(t, 100)
 			}
 			harness.WaitStable(t, c, group, topic, size, partitions)
 			if got := protocolOf(t, admin, group); got != "cooperative-sticky" {
@@ -80,7 +80,7 @@ func TestMigrationFromOtherClients(t *testing.T) {
 				due = committed
 			}
 			harness.Eventually(t, "no record is missing", func() (bool, string) {
-				handled := b.counts()
+				handled := b.Counts()
 				for value := due; value < records; value++ {
 					if handled[fmt.Sprint(value)] == 0 {
 						return false, fmt.Sprintf("record %d of %d", value, records)
@@ -88,7 +88,7 @@ func TestMigrationFromOtherClients(t *testing.T) {
 				}
 				return true, ""
 			})
-			handled := b.counts()
+			handled := b.Counts()
 			for value := range committed {
 				if v := fmt.Sprint(value); handled[v] != alreadyHandled[v] {
 					t.Errorf("committed record %s was handled %d times, want %d", v, handled[v], alreadyHandled[v])
@@ -113,13 +113,13 @@ func awaitCommits(t *testing.T, admin *kadm.Client, group, topic string, partiti
 	return n
 }
 
-func startOldConsumer(t *testing.T, c *cluster.Cluster, group, topic string, b *recordLog, consume oldConsumer) (stop func()) {
+func startOldConsumer(t *testing.T, c *cluster.Cluster, group, topic string, b *harness.RecordLog, consume oldConsumer) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
 	go func() {
 		done <- consume(ctx, c.Seeds(), group, topic, func(record *kgo.Record) {
 			time.Sleep(2 * time.Millisecond) // work
-			b.add("old", record, time.Now())
+			b.Add("old", record, time.Now())
 		})
 	}()
 	stop = sync.OnceFunc(func() {

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -72,7 +72,7 @@ func agesMatchTimestamps(t *testing.T, c *cluster.Cluster) {
 			t.Fatal(err)
 		}
 	}
-	if err := commitOffsets(t.Context(), admin, group, offsets); err != nil {
+	if err := harness.CommitOffsets(t.Context(), admin, group, offsets); err != nil {
 		t.Fatal(err)
 	}
 

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -27,9 +27,9 @@ func TestAGroupIsResetUnderLoad(t *testing.T) {
 	for i := range handled {
 		handled[i] = map[int64]int{}
 	}
-	var members []*runner
+	var members []*harness.Runner
 	for range 3 {
-		members = append(members, startHandler(t, c, group, topic, harness.UniqueName(t, "runner"), nil, func(_ context.Context, record *kgo.Record) error {
+		members = append(members, harness.StartHandler(t, c, group, topic, harness.UniqueName(t, "runner"), nil, func(_ context.Context, record *kgo.Record) error {
 			mu.Lock()
 			defer mu.Unlock()
 			handled[record.Partition][record.Offset]++

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"fmt"
@@ -13,20 +13,20 @@ func TestMembersOfOneGroupShareTheRecordsAndEveryGroupReadsThemAll(t *testing.T)
 	const records = 600
 	c := cluster.Shared(t)
 	topic, one, other := harness.NewTopic(t, c, 6), harness.UniqueName(t, "group"), harness.UniqueName(t, "group")
-	a, b := startConsumer(t, c, one, topic, nil), startConsumer(t, c, one, topic, nil)
-	x := startConsumer(t, c, other, topic, nil)
+	a, b := harness.StartConsumer(t, c, one, topic, nil), harness.StartConsumer(t, c, one, topic, nil)
+	x := harness.StartConsumer(t, c, other, topic, nil)
 	harness.WaitStable(t, c, one, topic, 2, 6)
 	harness.WaitStable(t, c, other, topic, 1, 6)
 	harness.Produce(t, c, topic, records)
 
 	harness.Eventually(t, "both groups handled every record", func() (bool, string) {
-		shared, alone := distinct(a, b), distinct(x)
+		shared, alone := harness.Distinct(a, b), harness.Distinct(x)
 		return shared == records && alone == records, fmt.Sprintf("%d and %d of %d", shared, alone, records)
 	})
-	if n := distinct(a) + distinct(b); n != records {
+	if n := harness.Distinct(a) + harness.Distinct(b); n != records {
 		t.Errorf("the two members handled %d records together, want %d", n, records)
 	}
-	if distinct(a) == 0 || distinct(b) == 0 {
-		t.Errorf("the members handled %d and %d records, want some each", distinct(a), distinct(b))
+	if harness.Distinct(a) == 0 || harness.Distinct(b) == 0 {
+		t.Errorf("the members handled %d and %d records, want some each", harness.Distinct(a), harness.Distinct(b))
 	}
 }

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -11,32 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
-
-// awaitLag waits until a group has the given lag per partition.
-func awaitLag(t *testing.T, c *cluster.Cluster, group, topic string, want map[int32]int64) inspect.Group {
-	t.Helper()
-	var shown inspect.Group
-	harness.Eventually(t, fmt.Sprintf("the lag of %s is %v", group, want), func() (bool, string) {
-		answer := withLag(t, c, group)
-		if len(answer.Data) != 1 || answer.Data[0].Lag == nil || answer.Err() != nil {
-			return false, fmt.Sprintf("%+v", answer)
-		}
-		shown = answer.Data[0]
-		got, sum := map[int32]int64{}, int64(0)
-		for _, p := range shown.Lag.Partitions {
-			if p.Lag != nil && p.Topic == topic {
-				got[p.Partition] = *p.Lag
-				sum += *p.Lag
-			}
-		}
-		return maps.Equal(got, want) && shown.Lag.Records == sum, fmt.Sprint(got)
-	})
-	return shown
-}
 
 // kafkasLag returns the lag that one of Kafka's tools reports. Its rows are group, topic,
 // partition, sometimes a leader epoch, offset and lag.
@@ -92,11 +69,11 @@ func TestShareGroupLagMatchesKafkasTool(t *testing.T) {
 		}
 	}
 	sharer.LeaveGroup()
-	awaitLag(t, c, group, topic, map[int32]int64{0: 0, 1: 0, 2: 0})
+	harness.AwaitLag(t, c, group, topic, map[int32]int64{0: 0, 1: 0, 2: 0})
 
 	produceTo(t, c, topic, map[int32]int{0: 4, 2: 7})
 	want := map[int32]int64{0: 4, 1: 0, 2: 7}
-	shown := awaitLag(t, c, group, topic, want)
+	shown := harness.AwaitLag(t, c, group, topic, want)
 	if got := kafkasLag(t, c, "consumer.group.ShareGroupCommand", group, topic); !maps.Equal(got, want) {
 		t.Errorf("Kafka's tool reports %v, want %v", got, want)
 	}
@@ -127,7 +104,7 @@ func TestStreamsGroupLagMatchesKafkasTool(t *testing.T) {
 		return err == nil, fmt.Sprint(err)
 	})
 	want := map[int32]int64{0: 4, 1: 0}
-	shown := awaitLag(t, c, group, topic, want)
+	shown := harness.AwaitLag(t, c, group, topic, want)
 	if shown.Lag.Uncommitted != 1 || shown.Lag.Unknown != 0 || len(shown.Members) != 1 || *shown.Type != "streams" || time.Since(*shown.Since) > 5*harness.Patience {
 		t.Errorf("got %+v with lag %+v, want a streams group with one member and one uncommitted partition", shown, shown.Lag)
 	}

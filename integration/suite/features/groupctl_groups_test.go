@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -26,7 +26,7 @@ import (
 type groupsOfAllTypes struct {
 	topic                             string
 	classic, consumer, share, streams string
-	first, second                     *reader // of the classic group; the first leads
+	first, second                     *harness.Reader // of the classic group; the first leads
 }
 
 func startGroupsOfAllTypes(t *testing.T, c *cluster.Cluster) groupsOfAllTypes {
@@ -38,12 +38,12 @@ func startGroupsOfAllTypes(t *testing.T, c *cluster.Cluster) groupsOfAllTypes {
 	produceTo(t, c, g.topic, map[int32]int{0: 5, 1: 3})
 	lazy := kgo.DisableAutoCommit()
 	eager := kgo.Balancers(kgo.RangeBalancer()) // so that a join causes one generation, not two
-	g.first = startReader(t, c, g.classic, g.topic, lazy, eager, kgo.ClientID("worker-a"), kgo.Rack("rack-1"))
+	g.first = harness.StartReader(t, c, g.classic, g.topic, lazy, eager, kgo.ClientID("worker-a"), kgo.Rack("rack-1"))
 	harness.WaitStable(t, c, g.classic, g.topic, 1, 4)
-	g.second = startReader(t, c, g.classic, g.topic, lazy, eager, kgo.ClientID("worker-b"), kgo.Rack("rack-2"))
+	g.second = harness.StartReader(t, c, g.classic, g.topic, lazy, eager, kgo.ClientID("worker-b"), kgo.Rack("rack-2"))
 	harness.WaitStable(t, c, g.classic, g.topic, 2, 4)
 	for _, rack := range []string{"rack-1", "rack-2"} {
-		startReader(t, c, g.consumer, g.topic, lazy, kgo.ServerSideBalancer(), kgo.ClientID("settler"), kgo.Rack(rack))
+		harness.StartReader(t, c, g.consumer, g.topic, lazy, kgo.ServerSideBalancer(), kgo.ClientID("settler"), kgo.Rack(rack))
 	}
 	sharer := harness.NewClient(t, c, kgo.ShareGroup(g.share), kgo.ConsumeTopics(g.topic), kgo.ClientID("picker"), kgo.Rack("rack-3"))
 	polling, stop := context.WithCancel(context.Background())
@@ -82,13 +82,13 @@ func startGroupsOfAllTypes(t *testing.T, c *cluster.Cluster) groupsOfAllTypes {
 func TestGroupctlShowsGroupsOfAllTypesInFull(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
-	ctl := buildGroupctl(t, c)
+	ctl := harness.BuildGroupctl(t, c)
 	g := startGroupsOfAllTypes(t, c)
 	types := map[string]string{g.classic: "classic", g.consumer: "consumer", g.share: "share", g.streams: "streams"}
 
 	// Other tests delete groups concurrently, which makes a response partial.
 	harness.Eventually(t, "all groups are listed with their types", func() (bool, string) {
-		out, err := ctl.try(t, "group", "list", "--lag")
+		out, err := ctl.Try(t, "group", "list", "--lag")
 		found := map[string]string{}
 		for line := range strings.Lines(out) {
 			if cells := strings.Fields(line); len(cells) > 2 && types[cells[0]] != "" && cells[2] == "Stable" {
@@ -98,7 +98,7 @@ func TestGroupctlShowsGroupsOfAllTypesInFull(t *testing.T) {
 		return err == nil && maps.Equal(found, types), out
 	})
 	harness.Eventually(t, "the groups are filtered by type and state", func() (bool, string) {
-		out, err := exec.CommandContext(t.Context(), ctl.path, "-b", strings.Join(c.Seeds(), ","), "-o", "json", "group", "list", "--type", "share,streams", "--state", "stable").Output()
+		out, err := exec.CommandContext(t.Context(), ctl.Path, "-b", strings.Join(c.Seeds(), ","), "-o", "json", "group", "list", "--type", "share,streams", "--state", "stable").Output()
 		var listed struct{ Data []inspect.Group }
 		if err := errors.Join(err, json.Unmarshal(out, &listed)); err != nil {
 			return false, err.Error()
@@ -120,7 +120,7 @@ func TestGroupctlShowsGroupsOfAllTypesInFull(t *testing.T) {
 		var fields map[string]any
 		// Reading the offsets log can time out on a busy machine.
 		harness.Eventually(t, "the "+kind+" group is described in full", func() (bool, string) {
-			fields = ctl.fields(t, group)
+			fields = groupctlFields(t, ctl, group)
 			for _, name := range []string{"type", "state", "since", "lag", "coordinator"} {
 				if fields[name] == nil {
 					return false, fmt.Sprintf("no %s: %v", name, fields)
@@ -145,8 +145,8 @@ func TestGroupctlShowsGroupsOfAllTypesInFull(t *testing.T) {
 		}
 	}
 
-	described, _ := ctl.describe(t, g.classic)
-	leader, generation := g.first.awaitMembership(t, g.second)
+	described, _ := ctl.Describe(t, g.classic)
+	leader, generation := g.first.AwaitMembership(t, g.second)
 	if described.Leader == nil || *described.Leader != leader || *described.Generation != generation || *described.Assignor != "range" {
 		t.Errorf("got %+v, want leader %s and generation %d", described, leader, generation)
 	}
@@ -171,19 +171,19 @@ func TestGroupctlShowsGroupsOfAllTypesInFull(t *testing.T) {
 	if described.Lag.Records != want || members != want || want != 3 || described.Lag.Uncommitted != 2 {
 		t.Errorf("got group lag %d, member lag %d and kadm's %d; want 3 each and 2 uncommitted partitions: %+v", described.Lag.Records, members, want, described.Lag)
 	}
-	ctl.fitsATerminal(t, g, leader)
+	fitsATerminal(t, ctl, g, leader)
 }
 
 // commitAsMember commits with the member ID and generation of a classic member.
-func commitAsMember(t *testing.T, member *reader, topic, group string, offsets map[int32]int64) {
+func commitAsMember(t *testing.T, member *harness.Reader, topic, group string, offsets map[int32]int64) {
 	t.Helper()
 	harness.Eventually(t, "the member commits", func() (bool, string) {
 		req := kmsg.NewPtrOffsetCommitRequest()
 		req.Group = group
-		req.MemberID, req.Generation = member.client.GroupMetadata()
+		req.MemberID, req.Generation = member.Client.GroupMetadata()
 		rt := kmsg.NewOffsetCommitRequestTopic()
 		rt.Topic = topic
-		if metadata, err := kadm.NewClient(member.client).Metadata(t.Context(), topic); err == nil {
+		if metadata, err := kadm.NewClient(member.Client).Metadata(t.Context(), topic); err == nil {
 			rt.TopicID = metadata.Topics[topic].ID
 		}
 		for p, at := range offsets {
@@ -192,7 +192,7 @@ func commitAsMember(t *testing.T, member *reader, topic, group string, offsets m
 			rt.Partitions = append(rt.Partitions, rp)
 		}
 		req.Topics = append(req.Topics, rt)
-		resp, err := req.RequestWith(t.Context(), member.client)
+		resp, err := req.RequestWith(t.Context(), member.Client)
 		if err != nil {
 			return false, err.Error()
 		}
@@ -205,11 +205,11 @@ func commitAsMember(t *testing.T, member *reader, topic, group string, offsets m
 	})
 }
 
-// fields returns the JSON description of a group.
-func (g groupctl) fields(t *testing.T, group string) map[string]any {
+// groupctlFields returns the JSON description of a group.
+func groupctlFields(t *testing.T, g harness.Groupctl, group string) map[string]any {
 	t.Helper()
 	var rows []map[string]any
-	g.run(t, 0, &rows, "group", "describe", group)
+	g.Run(t, 0, &rows, "group", "describe", group)
 	if len(rows) != 1 {
 		t.Fatalf("got %v, want one group", rows)
 	}
@@ -218,9 +218,9 @@ func (g groupctl) fields(t *testing.T, group string) map[string]any {
 
 // fitsATerminal checks the tables: the leader is marked, member IDs are shortened, and only names
 // make a line wide.
-func (g groupctl) fitsATerminal(t *testing.T, of groupsOfAllTypes, leader string) {
+func fitsATerminal(t *testing.T, g harness.Groupctl, of groupsOfAllTypes, leader string) {
 	t.Helper()
-	out, err := g.try(t, "group", "describe", of.classic)
+	out, err := g.Try(t, "group", "describe", of.classic)
 	if err != nil {
 		t.Fatal(err, out)
 	}
@@ -233,7 +233,7 @@ func (g groupctl) fitsATerminal(t *testing.T, of groupsOfAllTypes, leader string
 			t.Errorf("got a line of %d bytes, want it to fit a terminal: %s", len(line), line)
 		}
 	}
-	wide, err := g.try(t, "-o", "wide", "group", "describe", of.classic)
+	wide, err := g.Try(t, "-o", "wide", "group", "describe", of.classic)
 	if err != nil || !strings.Contains(wide, leader) || !strings.Contains(wide, "OFFSETS-PARTITION") || !slices.Contains(strings.Fields(wide), "LOST") {
 		t.Errorf("-o wide: want the full leader ID and the extra columns; got error %v and:\n%s", err, wide)
 	}
@@ -243,16 +243,16 @@ func (g groupctl) fitsATerminal(t *testing.T, of groupsOfAllTypes, leader string
 func TestGroupctlDumpsTheHistoryOfGroups(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
-	ctl := buildGroupctl(t, c)
+	ctl := harness.BuildGroupctl(t, c)
 	g := startGroupsOfAllTypes(t, c)
-	leader, last := g.first.awaitMembership(t, g.second)
-	other, _ := g.second.awaitMembership(t)
+	leader, last := g.first.AwaitMembership(t, g.second)
+	other, _ := g.second.AwaitMembership(t)
 	commitAsMember(t, g.second, g.topic, g.classic, map[int32]int64{1: 3})
 
 	history := func(group string) (inspect.OffsetsHistory, map[inspect.LogKind]int) {
 		t.Helper()
 		var h inspect.OffsetsHistory
-		if a := ctl.run(t, 0, &h, "offsets", "dump", group, "--limit", "0"); a.Schema != "groupctl/v1/offsets-dump" || len(a.Errors) > 0 {
+		if a := ctl.Run(t, 0, &h, "offsets", "dump", group, "--limit", "0"); a.Schema != "groupctl/v1/offsets-dump" || len(a.Errors) > 0 {
 			t.Errorf("got %+v, want the offsets-dump schema and no errors", a)
 		}
 		kinds := map[inspect.LogKind]int{}
@@ -306,18 +306,18 @@ func TestGroupctlDumpsTheHistoryOfGroups(t *testing.T) {
 		})
 	}
 
-	out, err := ctl.try(t, "offsets", "dump", g.classic, "--kind", "generation")
+	out, err := ctl.Try(t, "offsets", "dump", g.classic, "--kind", "generation")
 	if err != nil || !strings.Contains(out, fmt.Sprintf("generation  %d, 2 members, led by %s with range", last, leader[:len("worker-a-12345678")])) {
 		t.Errorf("%v, want generation %d of %s in\n%s", err, last, leader, out)
 	}
-	ctl.run(t, 3, nil, "offsets", "dump", harness.UniqueName(t, "missing"))
+	ctl.Run(t, 3, nil, "offsets", "dump", harness.UniqueName(t, "missing"))
 }
 
 // The test compares the coordinators with kadm's FindCoordinator results.
 func TestGroupctlNamesTheCoordinatorsOfTransactionsAndShares(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
-	ctl := buildGroupctl(t, c)
+	ctl := harness.BuildGroupctl(t, c)
 	topic, id, group := harness.NewTopic(t, c, 2), harness.UniqueName(t, "transaction"), harness.UniqueName(t, "group")
 	admin := kadm.NewClient(harness.NewClient(t, c))
 	var topicID kadm.TopicID
@@ -342,7 +342,7 @@ func TestGroupctlNamesTheCoordinatorsOfTransactionsAndShares(t *testing.T) {
 				return false, named.Err.Error() // its partition is loading
 			}
 			var rows []inspect.Coordinator
-			if _, err := ctl.tryJSON(t, 0, &rows, "group", "coordinator", "--create-internal-topic", test.flag, test.name); err != nil {
+			if _, err := ctl.TryJSON(t, 0, &rows, "group", "coordinator", "--create-internal-topic", test.flag, test.name); err != nil {
 				return false, err.Error()
 			}
 			return len(rows) == 1 && rows[0].Name == test.want && rows[0].Kind == test.kind && rows[0].Coordinator != nil && *rows[0].Coordinator == named.NodeID &&
@@ -350,7 +350,7 @@ func TestGroupctlNamesTheCoordinatorsOfTransactionsAndShares(t *testing.T) {
 		})
 	}
 	harness.Eventually(t, "the table shows the key", func() (bool, string) { // not every broker may know the new topic yet
-		out, err := ctl.try(t, "group", "coordinator", "--share", key)
+		out, err := ctl.Try(t, "group", "coordinator", "--share", key)
 		return err == nil && strings.HasPrefix(out, "SHARE-KEY") && strings.Contains(out, key), fmt.Sprintf("%v: %s", err, out)
 	})
 }

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -26,7 +26,7 @@ func TestGroupctlShowsMeasuredLoad(t *testing.T) {
 	t.Parallel()
 	const group, topic, partitions = "billing", "orders", 6
 	c := cluster.Start(t, cluster.WithNodes(1), cluster.WithPatience())
-	ctl, producer := buildGroupctl(t, c), harness.NewClient(t, c, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	ctl, producer := harness.BuildGroupctl(t, c), harness.NewClient(t, c, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if _, err := kadm.NewClient(producer).CreateTopic(t.Context(), partitions, 1, nil, topic); err != nil {
 		t.Fatal(err)
 	}
@@ -37,7 +37,7 @@ func TestGroupctlShowsMeasuredLoad(t *testing.T) {
 	var triggered atomic.Int64
 	for _, name := range []string{"a", "b", "c"} {
 		cfg := member.Config{Group: group, Topics: []string{topic}, AutoBalance: true, Concurrency: 1,
-			Client: []kgo.Opt{kgo.SeedBrokers(c.Seeds()...), kgo.ClientID(name), longSession}}
+			Client: []kgo.Opt{kgo.SeedBrokers(c.Seeds()...), kgo.ClientID(name), harness.LongSession}}
 		cfg.OnEvent = func(e member.Event) {
 			if e.Kind == member.EventLoadRebalance {
 				t.Log(e.Reason)
@@ -71,7 +71,7 @@ func TestGroupctlShowsMeasuredLoad(t *testing.T) {
 	harness.Eventually(t, "AutoBalance triggers a rebalance", func() (bool, string) { return triggered.Load() > 0, "no event" })
 	harness.Eventually(t, "the group has caught up, and describe shows its load", func() (bool, string) {
 		time.Sleep(2 * time.Second)
-		g, a := ctl.describe(t, group)
+		g, a := ctl.Describe(t, group)
 		rate, utilization := 0.0, 0.0
 		for _, p := range g.Lag.Partitions {
 			if p.Load != nil && p.Load.Cost > 0.049 && p.Member != nil {
@@ -85,30 +85,30 @@ func TestGroupctlShowsMeasuredLoad(t *testing.T) {
 		}
 		return rate > 33 && rate < 39 && utilization > 0.6 && utilization < 1 && g.Lag.Records < 150, string(a.Data)
 	})
-	ctl.document(t, "lag.md", "measured load", "DEMAND  CAPACITY", "group", "describe", group, "--partitions")
-	ctl.document(t, "plan.md", "a plan by load", "% of a member's capacity", "plan", group, "--add-members", "1")
+	documentOutput(t, ctl, "lag.md", "measured load", "DEMAND  CAPACITY", "group", "describe", group, "--partitions")
+	documentOutput(t, ctl, "plan.md", "a plan by load", "% of a member's capacity", "plan", group, "--add-members", "1")
 
 	harness.Eventually(t, "explain counts the load rebalances, and finds no fault", func() (bool, string) {
 		var d explain.Diagnosis
-		ctl.run(t, 0, &d, "group", "explain", group, "--for", "1s")
+		ctl.Run(t, 0, &d, "group", "explain", group, "--for", "1s")
 		fine := len(d.Verdicts) == 1 && d.Verdicts[0].Cause == explain.Fine && len(d.Accounts) == 1
 		t.Log(d.Verdicts[0].Says, d.Verdicts[0].Evidence)
 		return fine && int64(d.Accounts[0].AutoBalance) == triggered.Load(), fmt.Sprintf("%+v after %d events", d, triggered.Load())
 	})
 }
 
-// document runs a command whose output must contain want. With GROUPKIT_DOCS=1, it writes the output into a
+// documentOutput runs a command whose output must contain want. With GROUPKIT_DOCS=1, it writes the output into a
 // block of a page in docs/groupctl.
-func (g groupctl) document(t *testing.T, page, block, want string, args ...string) {
+func documentOutput(t *testing.T, g harness.Groupctl, page, block, want string, args ...string) {
 	t.Helper()
-	out, err := g.try(t, args...)
+	out, err := g.Try(t, args...)
 	if t.Log("\n" + out); err != nil || !strings.Contains(out, want) {
 		t.Errorf("%q: got error %v and the output above, want %q in it", args, err, want)
 	}
 	if os.Getenv("GROUPKIT_DOCS") != "1" {
 		return
 	}
-	path, begin := "../docs/groupctl/"+page, "<!-- seen: "+block+" -->\n```console\n"
+	path, begin := "../../../docs/groupctl/"+page, "<!-- seen: "+block+" -->\n```console\n"
 	text, err := os.ReadFile(path)
 	before, rest, _ := strings.Cut(string(text), begin)
 	_, after, found := strings.Cut(rest, "```\n")

@@ -1,19 +1,12 @@
-package integration
+package features
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"net"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -23,124 +16,20 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// groupctl is the built binary and a cluster to run it against.
-type groupctl struct {
-	path string
-	c    *cluster.Cluster
-}
-
-// built builds groupctl once for all tests, and returns its path.
-var built = sync.OnceValues(func() (string, error) {
-	path, err := filepath.Abs("../.cache/integration/groupctl")
-	if err != nil {
-		return "", err
-	}
-	build := exec.Command("go", "build", "-o", path, "./cmd/groupctl")
-	build.Dir = ".."
-	if out, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("%w: %s", err, out)
-	}
-	return path, nil
-})
-
-func buildGroupctl(t *testing.T, c *cluster.Cluster) groupctl {
-	t.Helper()
-	path, err := built()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return groupctl{path, c}
-}
-
-// envelope is the JSON envelope of one run.
-type envelope struct {
-	Schema     string
-	ClusterID  *string `json:"clusterId"`
-	ObservedAt time.Time
-	Data       json.RawMessage
-	Warnings   []inspect.Problem
-	Errors     []inspect.Problem
-}
-
-// run runs a command with JSON output, and checks its exit code and the guarantees of every
-// command. data may be nil. The timeout is generous, unless args set one.
-func (g groupctl) run(t *testing.T, code int, data any, args ...string) envelope {
-	t.Helper()
-	a, err := g.tryJSON(t, code, data, args...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return a
-}
-
-// tryJSON is run for polling: an unexpected exit code is returned as an error.
-func (g groupctl) tryJSON(t *testing.T, code int, data any, args ...string) (envelope, error) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
-	defer cancel()
-	command := exec.CommandContext(ctx, g.path, append([]string{"-b", strings.Join(g.c.Seeds(), ","), "-o", "json", "--timeout", "1m"}, args...)...)
-	var stdout, stderr bytes.Buffer
-	command.Stdout, command.Stderr = &stdout, &stderr
-	start := time.Now()
-	err := command.Run()
-	took := time.Since(start)
-	got := 0
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-		got = exit.ExitCode()
-	} else if err != nil {
-		t.Fatal(err)
-	}
-	if got != code {
-		return envelope{}, fmt.Errorf("%q: got exit code %d after %v, want %d: %s%s", args, got, took, code, &stdout, &stderr)
-	}
-	var a envelope
-	if err := json.Unmarshal(stdout.Bytes(), &a); err != nil {
-		t.Fatalf("%q: %v in %s", args, err, &stdout)
-	}
-	// A broker that leads nothing has a skew of -1.
-	if out := strings.ReplaceAll(stdout.String(), `"skew": -1`, ""); strings.Contains(out, ": -1,") || strings.Contains(out, ": -1\n") {
-		t.Errorf("%q: got -1 for an unknown value, want null: %s", args, &stdout)
-	}
-	if data != nil {
-		if err := json.Unmarshal(a.Data, data); err != nil {
-			t.Fatalf("%q: %v in %s", args, err, a.Data)
-		}
-	}
-	return a, nil
-}
-
-// describe returns the complete description of a group. It retries, because reading the offsets log
-// can time out on a busy machine.
-func (g groupctl) describe(t *testing.T, group string) (inspect.Group, envelope) {
-	t.Helper()
-	var rows []inspect.Group
-	var a envelope
-	harness.Eventually(t, "group "+group+" is described", func() (bool, string) {
-		var err error
-		rows = nil
-		a, err = g.tryJSON(t, 0, &rows, "group", "describe", "--", group)
-		return err == nil && len(a.Warnings) == 0, fmt.Sprint(err, a.Warnings)
-	})
-	if len(rows) != 1 || rows[0].Group != group || a.Schema != "groupctl/v1/group-describe" || a.ClusterID == nil {
-		t.Fatalf("got %+v, want one group, the group-describe schema and a cluster ID", a)
-	}
-	return rows[0], a
-}
-
 func TestGroupctlShowsTheLeaderThatTheMembersSee(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
-	g := buildGroupctl(t, c)
+	g := harness.BuildGroupctl(t, c)
 	topic, group := harness.NewTopic(t, c, 5), "-"+harness.UniqueName(t, "grüppe ☕")
-	first := startConsumer(t, c, group, topic, nil)
-	first.awaitLeading(t)
-	startConsumer(t, c, group, topic, nil)
+	first := harness.StartConsumer(t, c, group, topic, nil)
+	first.AwaitLeading(t)
+	harness.StartConsumer(t, c, group, topic, nil)
 	harness.WaitStable(t, c, group, topic, 2, 5)
 
 	var shown inspect.Group
 	harness.Eventually(t, "groupctl shows the leader and the generation", func() (bool, string) {
-		var a envelope
-		shown, a = g.describe(t, group)
+		var a harness.Envelope
+		shown, a = g.Describe(t, group)
 		id, generation := first.Client().GroupMetadata()
 		return len(a.Warnings) == 0 && shown.Leader != nil && *shown.Leader == id && shown.Generation != nil && *shown.Generation == generation, fmt.Sprintf("%+v", shown)
 	})
@@ -171,44 +60,44 @@ func TestGroupctlShowsTheLeaderThatTheMembersSee(t *testing.T) {
 func TestGroupctlForgetsALeaderThatIsGone(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
-	g := buildGroupctl(t, c)
+	g := harness.BuildGroupctl(t, c)
 	topic, group := harness.NewTopic(t, c, 2), harness.UniqueName(t, "group")
-	only := startConsumer(t, c, group, topic, nil)
-	only.awaitLeading(t)
+	only := harness.StartConsumer(t, c, group, topic, nil)
+	only.AwaitLeading(t)
 	harness.WaitStable(t, c, group, topic, 1, 2)
 	_, generation := only.Client().GroupMetadata()
-	only.leave(t)
+	only.Leave(t)
 	harness.Eventually(t, "the group is empty", func() (bool, string) {
-		shown, _ := g.describe(t, group)
+		shown, _ := g.Describe(t, group)
 		return *shown.State == "Empty" && shown.Leader == nil && len(shown.Members) == 0 && shown.Generation != nil && *shown.Generation > generation, fmt.Sprintf("%+v", shown)
 	})
 	if _, err := kadm.NewClient(harness.NewClient(t, c)).DeleteGroup(t.Context(), group); err != nil {
 		t.Fatal(err)
 	}
-	a := g.run(t, 3, nil, "group", "describe", group)
+	a := g.Run(t, 3, nil, "group", "describe", group)
 	if string(a.Data) != "[]" || len(a.Errors) != 1 || a.Errors[0].Code != inspect.CodeGroupNotFound {
 		t.Errorf("deleted group: got %+v, want no data and group not found", a)
 	}
-	again := startConsumer(t, c, group, topic, nil)
-	again.awaitLeading(t)
+	again := harness.StartConsumer(t, c, group, topic, nil)
+	again.AwaitLeading(t)
 	harness.WaitStable(t, c, group, topic, 1, 2)
 	harness.Eventually(t, "the recreated group shows its new leader", func() (bool, string) {
-		shown, _ := g.describe(t, group)
-		return shown.Leader != nil && *shown.Leader == again.id(), fmt.Sprintf("%+v", shown)
+		shown, _ := g.Describe(t, group)
+		return shown.Leader != nil && *shown.Leader == again.ID(), fmt.Sprintf("%+v", shown)
 	})
 }
 
 func TestGroupctlShowsGroupsByTheirRealType(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
-	g := buildGroupctl(t, c)
+	g := harness.BuildGroupctl(t, c)
 	topic := harness.NewTopic(t, c, 4)
 	t.Run("consumer", func(t *testing.T) {
 		group := harness.UniqueName(t, "group")
-		r := startReader(t, c, group, topic, kgo.ServerSideBalancer())
+		r := harness.StartReader(t, c, group, topic, kgo.ServerSideBalancer())
 		var shown inspect.Group
 		harness.Eventually(t, "the consumer group is stable", func() (bool, string) {
-			_, epoch := r.client.GroupMetadata()
+			_, epoch := r.Client.GroupMetadata()
 			rows, seen := groupsIfAny(t, c, group)
 			if len(rows) != 1 {
 				return false, seen
@@ -216,7 +105,7 @@ func TestGroupctlShowsGroupsByTheirRealType(t *testing.T) {
 			shown = rows[0]
 			return *shown.State == "Stable" && len(shown.Members) == 1 && len(shown.Members[0].Assigned) == 1 && *shown.Generation == epoch, fmt.Sprintf("%+v, epoch %d", shown, epoch)
 		})
-		shown, a := g.describe(t, group)
+		shown, a := g.Describe(t, group)
 		if *shown.Type != "consumer" || shown.Leader != nil || *shown.ProtocolType != "consumer" || *shown.Assignor != "uniform" || len(a.Warnings) > 0 {
 			t.Errorf("got %+v and warnings %v, want a KIP-848 group with the uniform assignor and no leader", shown, a.Warnings)
 		}
@@ -240,7 +129,7 @@ func TestGroupctlShowsGroupsByTheirRealType(t *testing.T) {
 			rows, seen := groupsIfAny(t, c, group)
 			return len(rows) == 1 && len(rows[0].Members) == 1 && len(rows[0].Members[0].Assigned) == 1, seen
 		})
-		shown, a := g.describe(t, group)
+		shown, a := g.Describe(t, group)
 		if *shown.Type != "share" || shown.Leader != nil || *shown.ProtocolType != "share" || shown.Generation == nil || len(a.Warnings) > 0 {
 			t.Errorf("got %+v and warnings %v, want a share group with an epoch and no leader", shown, a.Warnings)
 		}
@@ -250,10 +139,10 @@ func TestGroupctlShowsGroupsByTheirRealType(t *testing.T) {
 		admin := kadm.NewClient(harness.NewClient(t, c))
 		offsets := kadm.Offsets{}
 		offsets.Add(kadm.Offset{Topic: topic, Partition: 0, At: 0, LeaderEpoch: -1})
-		if err := commitOffsets(t.Context(), admin, group, offsets); err != nil {
+		if err := harness.CommitOffsets(t.Context(), admin, group, offsets); err != nil {
 			t.Fatal(err)
 		}
-		shown, a := g.describe(t, group)
+		shown, a := g.Describe(t, group)
 		if *shown.Type != "classic" || *shown.State != "Empty" || shown.Leader != nil || shown.Members == nil || len(a.Warnings) > 0 {
 			t.Errorf("got %+v and warnings %v, want an empty classic group", shown, a.Warnings)
 		}
@@ -282,30 +171,30 @@ func groupsIfAny(t *testing.T, c *cluster.Cluster, group string) ([]inspect.Grou
 func TestGroupctlShowsTheClusterAndItsTopics(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
-	g := buildGroupctl(t, c)
+	g := harness.BuildGroupctl(t, c)
 	topic := harness.NewTopic(t, c, 3)
 
 	var controller inspect.Controller
-	if a := g.run(t, 0, &controller, "cluster", "controller"); a.Schema != "groupctl/v1/cluster-controller" || len(controller.Voters) != 3 || controller.Node == nil || *controller.Mode != "kraft" {
+	if a := g.Run(t, 0, &controller, "cluster", "controller"); a.Schema != "groupctl/v1/cluster-controller" || len(controller.Voters) != 3 || controller.Node == nil || *controller.Mode != "kraft" {
 		t.Errorf("got %+v, want a KRaft controller and 3 voters", a)
 	}
 	var partitions []inspect.Partition
-	g.run(t, 0, &partitions, "topic", "leaders", topic)
+	g.Run(t, 0, &partitions, "topic", "leaders", topic)
 	if len(partitions) != 3 || partitions[0].Leader == nil || *partitions[0].Preferred != partitions[0].Replicas[0] || len(partitions[0].Replicas) != 3 {
 		t.Errorf("got %+v, want 3 partitions with a leader and 3 replicas", partitions)
 	}
-	g.run(t, 0, &partitions, "topic", "leaders")
+	g.Run(t, 0, &partitions, "topic", "leaders")
 	for _, p := range partitions {
 		if strings.HasPrefix(p.Topic, "__") {
 			t.Errorf("got %+v, want no internal topic by default", p)
 		}
 	}
-	g.run(t, 0, &partitions, "topic", "leaders", "__consumer_offsets")
+	g.Run(t, 0, &partitions, "topic", "leaders", "__consumer_offsets")
 	if len(partitions) != 50 {
 		t.Errorf("got %d partitions of __consumer_offsets, want 50", len(partitions))
 	}
 	var coordinators []inspect.Coordinator
-	g.run(t, 0, &coordinators, "group", "coordinator", "--", "no such group", "", "-x", "日本")
+	g.Run(t, 0, &coordinators, "group", "coordinator", "--", "no such group", "", "-x", "日本")
 	for _, row := range coordinators {
 		if row.Agrees == nil || !*row.Agrees || *row.PartitionCount != 50 {
 			t.Errorf("got %+v, want a confirmed coordinator and 50 offsets partitions", row)
@@ -319,7 +208,7 @@ func TestGroupctlShowsTheClusterAndItsTopics(t *testing.T) {
 func TestGroupctlReportsMissingResources(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
-	g := buildGroupctl(t, c)
+	g := harness.BuildGroupctl(t, c)
 	topic := harness.NewTopic(t, c, 1)
 	missing := harness.UniqueName(t, "missing")
 	for _, test := range []struct {
@@ -334,7 +223,7 @@ func TestGroupctlReportsMissingResources(t *testing.T) {
 		{2, []string{"group", "describe"}, "USAGE"},
 		{2, []string{"group", "frobnicate"}, "USAGE"},
 	} {
-		if a := g.run(t, test.code, nil, test.args...); len(a.Errors) != 1 || a.Errors[0].Code != test.want {
+		if a := g.Run(t, test.code, nil, test.args...); len(a.Errors) != 1 || a.Errors[0].Code != test.want {
 			t.Errorf("%q: got %+v, want the error %s", test.args, a, test.want)
 		}
 	}
@@ -343,7 +232,7 @@ func TestGroupctlReportsMissingResources(t *testing.T) {
 		t.Fatal(err)
 	}
 	closed.Close()
-	a := g.run(t, 1, nil, "topic", "leaders", "-b", closed.Addr().String())
+	a := g.Run(t, 1, nil, "topic", "leaders", "-b", closed.Addr().String())
 	if len(a.Errors) != 1 || a.Errors[0].Code != inspect.CodeUnreachable || string(a.Data) != "null" {
 		t.Errorf("got %+v, want null data and the error unreachable", a)
 	}

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"bytes"
@@ -44,10 +44,10 @@ func (w *runningWatch) text() string {
 	return w.stdout.String()
 }
 
-func (g groupctl) watch(t *testing.T, args ...string) *runningWatch {
+func startGroupctlWatch(t *testing.T, g harness.Groupctl, args ...string) *runningWatch {
 	t.Helper()
 	w := &runningWatch{}
-	w.command = exec.CommandContext(t.Context(), g.path, append([]string{"-b", strings.Join(g.c.Seeds(), ",")}, args...)...)
+	w.command = exec.CommandContext(t.Context(), g.Path, append([]string{"-b", strings.Join(g.Cluster.Seeds(), ",")}, args...)...)
 	w.command.Stdout, w.command.Stderr = w, &w.stderr
 	if err := w.command.Start(); err != nil {
 		t.Fatal(err)
@@ -92,13 +92,13 @@ func events(t *testing.T, out string) []watch.Event {
 func TestGroupctlWatchesAMemberJoin(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
-	ctl := buildGroupctl(t, c)
+	ctl := harness.BuildGroupctl(t, c)
 	topic, group := harness.NewTopic(t, c, 4), harness.UniqueName(t, "group")
 	eager := kgo.Balancers(kgo.RangeBalancer()) // so that a join causes one generation, not two
-	first := startReader(t, c, group, topic, eager, kgo.ClientID("first"))
+	first := harness.StartReader(t, c, group, topic, eager, kgo.ClientID("first"))
 	harness.WaitStable(t, c, group, topic, 1, 4)
-	lines := ctl.watch(t, "watch", "groups", group)
-	objects := ctl.watch(t, "-o", "jsonl", "watch", "groups", group)
+	lines := startGroupctlWatch(t, ctl, "watch", "groups", group)
+	objects := startGroupctlWatch(t, ctl, "-o", "jsonl", "watch", "groups", group)
 	seen := func(w *runningWatch, what string, text func() string) {
 		t.Helper()
 		harness.Eventually(t, what, func() (bool, string) { return strings.Contains(w.text(), text()), text() + " in " + w.text() })
@@ -106,10 +106,10 @@ func TestGroupctlWatchesAMemberJoin(t *testing.T) {
 	seen(lines, "the snapshot has the group", func() string { return group + ": classic, Stable, 1 member, range" })
 	seen(objects, "the snapshot has the group", func() string { return `"kind":"snapshot"` })
 
-	second := startReader(t, c, group, topic, eager, kgo.ClientID("second"))
+	second := harness.StartReader(t, c, group, topic, eager, kgo.ClientID("second"))
 	harness.WaitStable(t, c, group, topic, 2, 4)
-	leader, _ := first.awaitMembership(t, second)
-	joined, last := second.awaitMembership(t)
+	leader, _ := first.AwaitMembership(t, second)
+	joined, last := second.AwaitMembership(t)
 	seen(lines, "the member joined", func() string { return ", +" + joined[:len("second-12345678")] + "@" })
 	seen(lines, "the new generation is reported", func() string { return fmt.Sprintf("%d, not stable for ", last) })
 	seen(objects, "the new generation is reported", func() string { return fmt.Sprintf(`"to":%d,`, last) })
@@ -133,7 +133,7 @@ func TestGroupctlWatchesAMemberJoin(t *testing.T) {
 
 	var found explain.Diagnosis
 	page := filepath.Join(t.TempDir(), "page.html")
-	ctl.run(t, 0, &found, "group", "explain", group, "--for", "1s", "--since", "1h", "--html", page)
+	ctl.Run(t, 0, &found, "group", "explain", group, "--for", "1s", "--since", "1h", "--html", page)
 	if len(found.Verdicts) == 0 || found.Verdicts[0].Cause != explain.Fine || found.Members == nil || *found.Members != 2 || len(found.Sources) != 2 {
 		t.Errorf("got %+v, want a healthy group of 2 members from 2 sources", found)
 	}
@@ -145,12 +145,12 @@ func TestGroupctlWatchesAMemberJoin(t *testing.T) {
 // preferredElectionIsWatched watches a preferred election as text and as JSON lines.
 func preferredElectionIsWatched(t *testing.T, c *cluster.Cluster) {
 	cluster.Full(t)
-	ctl := buildGroupctl(t, c)
-	topic := newPlacedTopic(t, c, [][]int32{{1, 2, 3}})
+	ctl := harness.BuildGroupctl(t, c)
+	topic := harness.NewPlacedTopic(t, c, [][]int32{{1, 2, 3}})
 	client := harness.NewClient(t, c)
 	in := inspect.New(client)
 	t.Cleanup(func() { _, _ = kadm.NewClient(client).DeleteTopics(context.Background(), topic) })
-	leadersOf(t, in, topic, func(rows []inspect.Partition) bool { return len(rows) == 1 && len(rows[0].ISR) == 3 })
+	harness.LeadersOf(t, in, topic, func(rows []inspect.Partition) bool { return len(rows) == 1 && len(rows[0].ISR) == 3 })
 	var moves kadm.AlterPartitionAssignmentsReq
 	moves.Assign(topic, 0, []int32{2, 1, 3})
 	if _, err := kadm.NewClient(client).AlterPartitionAssignments(t.Context(), moves); err != nil {
@@ -161,19 +161,19 @@ func preferredElectionIsWatched(t *testing.T, c *cluster.Cluster) {
 	})[0]
 	var notPreferred []inspect.Partition
 	harness.Eventually(t, "groupctl lists the partition as not preferred", func() (bool, string) {
-		_, err := ctl.tryJSON(t, 0, &notPreferred, "topic", "leaders", "--not-preferred", topic)
+		_, err := ctl.TryJSON(t, 0, &notPreferred, "topic", "leaders", "--not-preferred", topic)
 		return err == nil && len(notPreferred) == 1, fmt.Sprintf("%v, %+v", err, notPreferred)
 	})
 
-	lines := ctl.watch(t, "watch", "elections", topic)
-	objects := ctl.watch(t, "-o", "jsonl", "watch", "elections", topic)
+	lines := startGroupctlWatch(t, ctl, "watch", "elections", topic)
+	objects := startGroupctlWatch(t, ctl, "-o", "jsonl", "watch", "elections", topic)
 	for _, w := range []*runningWatch{lines, objects} {
 		harness.Eventually(t, "the snapshot has the partition and the controller", func() (bool, string) {
 			out := w.text()
 			return strings.Contains(out, "partition") && strings.Contains(out, "controller"), out
 		})
 	}
-	ctl.run(t, 0, nil, "elect", "preferred", topic, "--execute")
+	ctl.Run(t, 0, nil, "elect", "preferred", topic, "--execute")
 	harness.Eventually(t, "the election is reported as text", func() (bool, string) {
 		return strings.Contains(lines.text(), topic+"-0: 1 → 2, epoch "), lines.text()
 	})

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -23,14 +23,14 @@ type hooked struct {
 	client *kgo.Client
 	close  func() // may be called repeatedly
 
-	recorder
+	harness.Recorder
 	handled capture.Counter[string] // by record value
 }
 
 func startHooked(t *testing.T, c *cluster.Cluster, group string, topics []string, cfg member.HooksConfig, opts ...kgo.Opt) *hooked {
 	t.Helper()
 	k := new(hooked)
-	cfg.OnEvent = k.events.Add
+	cfg.OnEvent = k.Events.Add
 	if cfg.Protocols == nil {
 		cfg.Protocols = []member.Protocol{{Assignor: assign.Balanced{}}}
 	}
@@ -40,7 +40,7 @@ func startHooked(t *testing.T, c *cluster.Cluster, group string, topics []string
 	}
 	k.client, err = kgo.NewClient(append(append(k.hooks.Opts(),
 		kgo.SeedBrokers(c.Seeds()...), kgo.ConsumerGroup(group), kgo.ConsumeTopics(topics...),
-		longSession, kgo.HeartbeatInterval(200*time.Millisecond),
+		harness.LongSession, kgo.HeartbeatInterval(200*time.Millisecond),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.AutoCommitInterval(200*time.Millisecond),
 	), opts...)...)
 	if err != nil {
@@ -69,7 +69,7 @@ func startHooked(t *testing.T, c *cluster.Cluster, group string, topics []string
 	t.Cleanup(func() {
 		k.close()
 		if t.Failed() {
-			for _, e := range k.allEvents() {
+			for _, e := range k.AllEvents() {
 				t.Logf("%s %s gen %d %s (%s) %s %v %v", e.Time.Format("05.000"), e.Member, e.Generation, e.Kind, e.State, e.Reason, e.Assigned, e.Err)
 			}
 		}
@@ -84,7 +84,7 @@ func (k *hooked) id() string {
 
 // partitions returns the member's partitions of a topic.
 func (k *hooked) partitions(topic string) []int32 {
-	for _, tp := range k.last(member.EventAssigned).Assigned {
+	for _, tp := range k.Last(member.EventAssigned).Assigned {
 		if tp.Topic == topic {
 			return tp.Partitions
 		}
@@ -95,7 +95,7 @@ func (k *hooked) partitions(topic string) []int32 {
 func (k *hooked) awaitLeading(t *testing.T) {
 	t.Helper()
 	harness.Eventually(t, "the member leads and has reported that", func() (bool, string) {
-		reported := k.last(member.EventLeading).Time.After(k.last(member.EventResigned).Time)
+		reported := k.Last(member.EventLeading).Time.After(k.Last(member.EventResigned).Time)
 		return reported && k.hooks.Leading(), string(k.hooks.State())
 	})
 }

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"errors"
@@ -82,7 +82,7 @@ func turnsUnreadable(t *testing.T, c *cluster.Cluster, metadata []byte) {
 	var before int32
 	harness.Eventually(t, "the member is in the latest generation", func() (bool, string) {
 		name, before = client.GroupMetadata()
-		planned := leader.last(member.EventPlanned).Generation
+		planned := leader.Last(member.EventPlanned).Generation
 		return name != "" && before == planned, fmt.Sprint(name, before, planned)
 	})
 
@@ -93,7 +93,7 @@ func turnsUnreadable(t *testing.T, c *cluster.Cluster, metadata []byte) {
 		return len(leader.partitions(topic))+len(other.partitions(topic)) == partitions, fmt.Sprint(leader.partitions(topic), other.partitions(topic), owned)
 	})
 	var planned []member.Event
-	for _, e := range leader.all(member.EventPlanned) {
+	for _, e := range leader.All(member.EventPlanned) {
 		if e.Generation > before {
 			planned = append(planned, e)
 		}
@@ -105,12 +105,12 @@ func turnsUnreadable(t *testing.T, c *cluster.Cluster, metadata []byte) {
 	if len(first.Withheld) != 2 || len(second.Withheld) != 0 || first.Assignment.Count(name) != 0 || first.Assignment.Count(leader.id()) != 2 || first.Assignment.Count(other.id()) != 2 {
 		t.Errorf("got the plans %+v and %+v, want 2 partitions withheld in only the first", first, second)
 	}
-	isolated := leader.all(member.EventIsolated)
+	isolated := leader.All(member.EventIsolated)
 	if len(isolated) != 2 || isolated[0].Subject != name || isolated[0].Generation != before+1 || isolated[0].Err == nil {
 		t.Errorf("got %+v, want an isolation event for the member in both rebalances", isolated)
 	}
 	for _, k := range []*hooked{leader, other} {
-		if lost := append(k.all(member.EventLost), k.all(member.EventFallback)...); len(lost) > 0 {
+		if lost := append(k.All(member.EventLost), k.All(member.EventFallback)...); len(lost) > 0 {
 			t.Errorf("got %+v, want no lost or fallback event", lost)
 		}
 	}
@@ -146,7 +146,7 @@ func TestOversizedGroupReportsTheLargestMember(t *testing.T) {
 	client := harness.NewClient(t, c, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.Balancers(fixedMetadata{kgo.CooperativeStickyBalancer(), "balanced", long.AppendTo(nil)}))
 	harness.Eventually(t, "the leader reports why the assignment was rejected", func() (bool, string) {
 		name, _ := client.GroupMetadata()
-		err := leader.last(member.EventLost).Err
+		err := leader.Last(member.EventLost).Err
 		return name != "" && errors.Is(err, kerr.UnknownServerError) && strings.Contains(err.Error(), "the metadata of member "+name) &&
 			strings.Contains(err.Error(), "max.message.bytes"), fmt.Sprint(err)
 	})

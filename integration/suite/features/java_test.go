@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"bufio"
@@ -46,13 +46,13 @@ func startJava(t *testing.T, c *cluster.Cluster, group, topic string, protocols 
 		j.sh(fmt.Sprintf("kill $(cat %s.pid)", j.files))
 		harness.Eventually(t, "the Java consumer has exited", func() (bool, string) {
 			log := j.log() // the process remains a zombie, because the broker is its parent
-			return strings.Contains(log, "shutdown_complete"), lastLines(log, 1)
+			return strings.Contains(log, "shutdown_complete"), harness.LastLines(log, 1)
 		})
 	})
 	t.Cleanup(func() {
 		j.stop()
 		if t.Failed() {
-			t.Logf("output of the Java consumer:\n%s", lastLines(j.log(), 30))
+			t.Logf("output of the Java consumer:\n%s", harness.LastLines(j.log(), 30))
 		}
 		j.sh(fmt.Sprintf("rm -f %s.* /tmp/%s_*.class", j.files, strings.ReplaceAll(name, "-", "_")))
 	})
@@ -71,11 +71,6 @@ func (j *javaConsumer) sh(command string) string {
 }
 
 func (j *javaConsumer) log() string { return j.sh("cat " + j.files + ".log") }
-
-func lastLines(text string, n int) string {
-	lines := strings.Split(strings.TrimSpace(text), "\n")
-	return strings.Join(lines[max(0, len(lines)-n):], "\n")
-}
 
 // javaEvent is a line that VerifiableConsumer prints.
 type javaEvent struct {

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"bufio"
@@ -37,7 +37,7 @@ func startKcat(t *testing.T, c *cluster.Cluster, group, topic string, protocols 
 	t.Helper()
 	path, err := exec.LookPath("kcat")
 	if err != nil {
-		t.Fatalf("this test needs kcat for a librdkafka member: install it (Debian: apt-get install kcat, macOS: brew install kcat); as root on Debian, integration/test.sh does that: %v", err)
+		t.Fatalf("this test needs kcat for a librdkafka member: install it (Debian: apt-get install kcat, macOS: brew install kcat); as root on Debian, make integration does that: %v", err)
 	}
 	harness.WaitForTopic(t, c, topic) // kcat exits if the first broker does not know the topic
 	k := &kcat{t: t, owned: make(map[int32]bool), consumed: make(map[string]int)}

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -19,7 +19,7 @@ func TestLimitMovesKeepsItsPaceWithFailingWeightsAndARebuiltPlan(t *testing.T) {
 	c := cluster.Shared(t)
 	topic := harness.NewTopic(t, c, 12)
 	group := harness.UniqueName(t, "group")
-	handled := newRecordLog()
+	handled := harness.NewRecordLog()
 	configure := func(cfg *member.Config) {
 		cfg.Protocols = []member.Protocol{{Assignor: assign.LimitMoves(assign.CooperativeSticky(), limit)}}
 		cfg.ReplanInterval = interval
@@ -30,14 +30,14 @@ func TestLimitMovesKeepsItsPaceWithFailingWeightsAndARebuiltPlan(t *testing.T) {
 			return assign.Plan{Assignment: r.Proposed.Assignment}, nil
 		}
 	}
-	leader := startRunner(t, c, group, topic, handled, configure)
+	leader := harness.StartRunner(t, c, group, topic, handled, configure)
 	awaitOwned(t, []int{12}, leader)
 	stop := startPacedWriter(t, c, topic, 20*time.Millisecond)
-	awaitOwned(t, []int{6, 6}, leader, startRunner(t, c, group, topic, handled, configure))
-	handled.awaitDistinct(t, stop())
+	awaitOwned(t, []int{6, 6}, leader, harness.StartRunner(t, c, group, topic, handled, configure))
+	handled.AwaitDistinct(t, stop())
 
 	var last time.Time
-	for _, e := range leader.all(member.EventRevoked) {
+	for _, e := range leader.All(member.EventRevoked) {
 		t.Logf("%s revoked %v", e.Time.Format(time.StampMilli), e.Assigned[0].Partitions)
 		if moves := len(e.Assigned[0].Partitions); moves > limit || e.Time.Sub(last) < interval {
 			t.Errorf("got %d moves after %s, want at most %d after at least %s", moves, e.Time.Sub(last), limit, interval)

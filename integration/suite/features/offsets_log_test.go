@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -59,19 +59,19 @@ func TestOffsetsLogHasLeadersJoinsAndLeaves(t *testing.T) {
 	c := cluster.Shared(t)
 	topic, group := harness.NewTopic(t, c, 4), harness.UniqueName(t, "group")
 	harness.Produce(t, c, topic, 40)
-	first := startConsumer(t, c, group, topic, func(cfg *member.Config) {
+	first := harness.StartConsumer(t, c, group, topic, func(cfg *member.Config) {
 		cfg.Traits = member.Traits{Capacity: 2, Labels: map[string]string{"tier": "gold"}}
 	})
-	first.awaitLeading(t)
+	first.AwaitLeading(t)
 	harness.WaitStable(t, c, group, topic, 1, 4)
-	second := startConsumer(t, c, group, topic, nil)
+	second := harness.StartConsumer(t, c, group, topic, nil)
 	harness.WaitStable(t, c, group, topic, 2, 4)
-	a, b := first.id(), second.id()
+	a, b := first.ID(), second.ID()
 	harness.Eventually(t, "all records are handled", func() (bool, string) {
-		n := distinct(first, second)
+		n := harness.Distinct(first, second)
 		return n == 40, fmt.Sprint(n)
 	})
-	first.leave(t)
+	first.Leave(t)
 	harness.WaitStable(t, c, group, topic, 1, 4)
 
 	var joined, left, leaders []string
@@ -129,7 +129,7 @@ func TestOffsetsLogOfGroupsWithServerSideAssignment(t *testing.T) {
 	}
 	t.Run("consumer", func(t *testing.T) {
 		group := harness.UniqueName(t, "group")
-		startReader(t, c, group, topic, kgo.ServerSideBalancer(), kgo.Rack("rack-2"))
+		harness.StartReader(t, c, group, topic, kgo.ServerSideBalancer(), kgo.Rack("rack-2"))
 		ctx, stop := context.WithCancel(context.Background())
 		defer stop()
 		byPattern := harness.NewClient(t, c, kgo.ConsumerGroup(group), kgo.ConsumeRegex(), kgo.ConsumeTopics("^"+topic+"$"), kgo.ServerSideBalancer(), kgo.MetadataMinAge(time.Second), kgo.MetadataMaxAge(2*time.Second))

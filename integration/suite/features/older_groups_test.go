@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -126,25 +126,25 @@ func (m *rawMember) commit(ctx context.Context, topic string, offset int64) erro
 // and looks up missing groups on that broker and another.
 func consumerGroupsOfAnOlderKafka(t *testing.T, c *cluster.Cluster, with, without int32) {
 	in := inspect.New(harness.NewClient(t, c))
-	g := buildGroupctl(t, c)
+	g := harness.BuildGroupctl(t, c)
 	for _, broker := range []int32{with, without} {
 		absent := harness.GroupAt(t, c, broker)
-		if a := g.run(t, 3, nil, "group", "describe", absent); len(a.Errors) != 1 || a.Errors[0].Code != inspect.CodeGroupNotFound {
+		if a := g.Run(t, 3, nil, "group", "describe", absent); len(a.Errors) != 1 || a.Errors[0].Code != inspect.CodeGroupNotFound {
 			t.Errorf("describing a missing group on broker %d: got %+v, want group not found", broker, a)
 		}
-		if a := g.run(t, 3, nil, "group", "explain", absent); len(a.Errors) != 1 || a.Errors[0].Code != inspect.CodeGroupNotFound {
+		if a := g.Run(t, 3, nil, "group", "explain", absent); len(a.Errors) != 1 || a.Errors[0].Code != inspect.CodeGroupNotFound {
 			t.Errorf("explaining a missing group on broker %d: got %+v, want group not found", broker, a)
 		}
-		w := startWatch(t, c, inspect.Watched{GroupNames: []string{absent}})
-		w.await(t, "the watch reports the group as absent", func(e watch.Event) bool { return e.Snapshot != nil && slices.Contains(e.Snapshot.Absent, absent) })
+		w := harness.StartWatch(t, c, inspect.Watched{GroupNames: []string{absent}})
+		w.Await(t, "the watch reports the group as absent", func(e watch.Event) bool { return e.Snapshot != nil && slices.Contains(e.Snapshot.Absent, absent) })
 	}
 
 	topic, group := harness.NewTopic(t, c, 2), harness.GroupAt(t, c, with)
-	produceValues(t, c, topic, "value", 20)
-	w := startWatch(t, c, inspect.Watched{GroupNames: []string{group}})
-	w.await(t, "the group is absent", func(e watch.Event) bool { return e.Snapshot != nil && slices.Contains(e.Snapshot.Absent, group) })
+	harness.ProduceValues(t, c, topic, "value", 20)
+	w := harness.StartWatch(t, c, inspect.Watched{GroupNames: []string{group}})
+	w.Await(t, "the group is absent", func(e watch.Event) bool { return e.Snapshot != nil && slices.Contains(e.Snapshot.Absent, group) })
 	first := startRawMember(t, c, group, topic, "first")
-	w.await(t, "the group is reported as a KIP-848 group", func(e watch.Event) bool {
+	w.Await(t, "the group is reported as a KIP-848 group", func(e watch.Event) bool {
 		return e.Group != nil && e.Group.From == nil && e.Group.ToType != nil && *e.Group.ToType == "consumer" && e.Group.Members != nil && *e.Group.Members == 1
 	})
 	harness.Eventually(t, "the member commits", func() (bool, string) {
@@ -152,7 +152,7 @@ func consumerGroupsOfAnOlderKafka(t *testing.T, c *cluster.Cluster, with, withou
 		return err == nil, fmt.Sprint(err)
 	})
 	startRawMember(t, c, group, topic, "second")
-	e := w.await(t, "the second member joined", func(e watch.Event) bool {
+	e := w.Await(t, "the second member joined", func(e watch.Event) bool {
 		return e.Generation != nil && slices.ContainsFunc(e.Generation.Joined, func(m watch.MemberRef) bool { return m.ClientID == "second" })
 	})
 	if e.Generation.To == nil || e.Generation.From == nil || *e.Generation.To <= *e.Generation.From || e.Generation.Members != 2 {
@@ -160,7 +160,7 @@ func consumerGroupsOfAnOlderKafka(t *testing.T, c *cluster.Cluster, with, withou
 	}
 
 	harness.Eventually(t, "the description is complete", func() (bool, string) {
-		answer := withLag(t, c, group)
+		answer := harness.WithLag(t, c, group)
 		if len(answer.Data) != 1 || answer.Err() != nil || len(answer.Warnings) > 0 {
 			return false, fmt.Sprintf("%+v", answer)
 		}
@@ -175,7 +175,7 @@ func consumerGroupsOfAnOlderKafka(t *testing.T, c *cluster.Cluster, with, withou
 	})
 	var listed []inspect.Group
 	harness.Eventually(t, group+" is in the list of consumer groups", func() (bool, string) {
-		_, err := g.tryJSON(t, 0, &listed, "group", "list", "--type", "consumer")
+		_, err := g.TryJSON(t, 0, &listed, "group", "list", "--type", "consumer")
 		return err == nil && slices.ContainsFunc(listed, func(l inspect.Group) bool { return l.Group == group && *l.Type == "consumer" }), fmt.Sprintf("%v: %+v", err, listed)
 	})
 

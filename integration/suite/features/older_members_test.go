@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -37,7 +37,7 @@ func TestMembersOnTheOldestSupportedKafka(t *testing.T) {
 func productionConfigIsDeployed(t *testing.T, c *cluster.Cluster) {
 	const size, partitions = 3, 6
 	topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
-	b := newRecordLog()
+	b := harness.NewRecordLog()
 	var (
 		mu      sync.Mutex
 		leading bool
@@ -56,16 +56,16 @@ func productionConfigIsDeployed(t *testing.T, c *cluster.Cluster) {
 		leading = false
 		return nil
 	}
-	var all []*runner
-	start := func(seat int) *runner {
-		r := startRunner(t, c, group, topic, b, func(cfg *member.Config) {
+	var all []*harness.Runner
+	start := func(seat int) *harness.Runner {
+		r := harness.StartRunner(t, c, group, topic, b, func(cfg *member.Config) {
 			cfg.HandOver, cfg.AutoBalance, cfg.Announce, cfg.StallTimeout, cfg.Lead = true, true, true, 5*time.Minute, lead
 			cfg.Client = append(cfg.Client, kgo.InstanceID(fmt.Sprint("pod-", seat)))
 		})
 		all = append(all, r)
 		return r
 	}
-	seats := make([]*runner, size)
+	seats := make([]*harness.Runner, size)
 	settle := func() {
 		t.Helper()
 		awaitOwned(t, []int{2, 2, 2}, seats...)
@@ -81,25 +81,25 @@ func productionConfigIsDeployed(t *testing.T, c *cluster.Cluster) {
 	settle()
 	written := startPacedWriter(t, c, topic, 10*time.Millisecond)
 	for i := range seats {
-		b.awaitMore(t, 100)
-		seats[i].signal()
-		seats[i].awaitReturn(t)
-		if err := seats[i].failed; err != nil {
+		b.AwaitMore(t, 100)
+		seats[i].Signal()
+		seats[i].AwaitReturn(t)
+		if err := seats[i].Failed; err != nil {
 			t.Errorf("RunUntil returned %v, want nil", err)
 		}
 		seats[i] = start(i)
 		settle()
 	}
-	b.awaitMore(t, 100)
-	b.awaitDistinct(t, written())
+	b.AwaitMore(t, 100)
+	b.AwaitDistinct(t, written())
 
 	var tenures []tenure
 	for _, r := range all {
-		r.close(t)
-		tenures = append(tenures, r.tenures()...)
+		r.MustClose(t)
+		tenures = append(tenures, tenuresOf(r)...)
 	}
 	noTwoOwners(t, tenures)
-	if twice := b.redelivered(); len(twice) > 0 {
+	if twice := b.Redelivered(); len(twice) > 0 {
 		t.Errorf("got %d redelivered records, want none: %.100v", len(twice), twice)
 	}
 	if len(tokens) < 2 || !slices.IsSorted(tokens) || len(slices.Compact(slices.Clone(tokens))) != len(tokens) {

@@ -1,13 +1,11 @@
-package integration
+package features
 
 import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/integration/cluster"
@@ -94,7 +92,7 @@ func awaitEven(t *testing.T, topic string, partitions int, members []*hooked, pe
 func checkNoIsolation(t *testing.T, members ...*hooked) {
 	t.Helper()
 	for _, k := range members {
-		for _, e := range append(k.all(member.EventIsolated), k.all(member.EventFallback)...) {
+		for _, e := range append(k.All(member.EventIsolated), k.All(member.EventFallback)...) {
 			t.Errorf("got the event %s for %s, want none: %v", e.Kind, e.Subject, e.Err)
 		}
 	}
@@ -110,10 +108,6 @@ func protocolOf(t *testing.T, admin *kadm.Client, group string) (protocol string
 	})
 	return protocol
 }
-
-// longSession is a session timeout that survives a busy machine. Tests that use it close all members
-// gracefully.
-var longSession = kgo.SessionTimeout(30 * time.Second)
 
 // withProtocols returns a config that offers the given protocols, with traits that other clients cannot
 // read.

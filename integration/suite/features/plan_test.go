@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"bytes"
@@ -24,10 +24,10 @@ type planned struct {
 	Problem offline.Problem
 }
 
-func (g groupctl) plan(t *testing.T, group string, args ...string) planned {
+func groupctlPlan(t *testing.T, g harness.Groupctl, group string, args ...string) planned {
 	t.Helper()
 	var p planned
-	a := g.run(t, 0, &p, append([]string{"plan", group}, args...)...)
+	a := g.Run(t, 0, &p, append([]string{"plan", group}, args...)...)
 	if a.Schema != "groupctl/v1/plan" || p.ID != group {
 		t.Fatalf("got %+v, want the plan schema for this group", a)
 	}
@@ -42,18 +42,18 @@ func (g groupctl) plan(t *testing.T, group string, args ...string) planned {
 func TestPlanPredictsAClassicRebalance(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
-	g := buildGroupctl(t, c)
+	g := harness.BuildGroupctl(t, c)
 	topic, group := harness.NewTopic(t, c, 7), harness.UniqueName(t, "group")
 	configure := func(cfg *member.Config) {
 		cfg.Traits = member.Traits{Capacity: 2, Labels: map[string]string{"tier": "gold"}}
 		cfg.Client = append(cfg.Client, kgo.Rack("here"))
 	}
-	first := startConsumer(t, c, group, topic, configure)
-	startConsumer(t, c, group, topic, configure)
+	first := harness.StartConsumer(t, c, group, topic, configure)
+	harness.StartConsumer(t, c, group, topic, configure)
 	before := harness.WaitStable(t, c, group, topic, 2, 7)
 
 	drawing := filepath.Join(t.TempDir(), "plan.svg")
-	p := g.plan(t, group, "--add-members", "1", "--settle", "--svg", drawing)
+	p := groupctlPlan(t, g, group, "--add-members", "1", "--settle", "--svg", drawing)
 	if !p.Before.Equal(before) {
 		t.Errorf("got the current assignment %v, want the brokers' %v", p.Before, before)
 	}
@@ -72,7 +72,7 @@ func TestPlanPredictsAClassicRebalance(t *testing.T) {
 	}
 
 	forecast := p.Results["balanced"]
-	third := startConsumer(t, c, group, topic, func(cfg *member.Config) { cfg.Traits = member.Traits{} })
+	third := harness.StartConsumer(t, c, group, topic, func(cfg *member.Config) { cfg.Traits = member.Traits{} })
 	after := harness.WaitStable(t, c, group, topic, 3, 7)
 	moved := 0
 	for _, m := range assign.Diff(before, after) {
@@ -83,7 +83,7 @@ func TestPlanPredictsAClassicRebalance(t *testing.T) {
 	if moved != forecast.Stats.MovedPartitions {
 		t.Errorf("%d partitions moved, want the predicted %d", moved, forecast.Stats.MovedPartitions)
 	}
-	if got, want := after.Count(third.id()), forecast.Assignment.Count("new-1"); got != want {
+	if got, want := after.Count(third.ID()), forecast.Assignment.Count("new-1"); got != want {
 		t.Errorf("the new member got %d partitions, want the predicted %d", got, want)
 	}
 	if forecast.Rounds != 2 || !forecast.Settled.Equal(forecast.Assignment) {
@@ -91,7 +91,7 @@ func TestPlanPredictsAClassicRebalance(t *testing.T) {
 	}
 
 	// A dry run removes the first member, whose partitions may go anywhere.
-	p = g.plan(t, group, "--remove", first.id(), "--assignor", "balanced", "--assignor", "sticky", "--assignor", "range")
+	p = groupctlPlan(t, g, group, "--remove", first.ID(), "--assignor", "balanced", "--assignor", "sticky", "--assignor", "range")
 	if len(p.Results) != 3 || len(p.Problem.Group.Members) != 2 || p.Results["sticky"].Stats.MovedPartitions != 0 {
 		t.Errorf("got %+v, want 3 results for 2 members, and no moves with sticky", p.Results)
 	}
@@ -104,7 +104,7 @@ func TestPlanComparesAssignorsForAKIP848Group(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	c := cluster.Shared(t)
-	g := buildGroupctl(t, c)
+	g := harness.BuildGroupctl(t, c)
 	topic, group := harness.NewTopic(t, c, 6), harness.UniqueName(t, "group")
 	producer := harness.NewClient(t, c, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	var records []*kgo.Record
@@ -117,8 +117,8 @@ func TestPlanComparesAssignorsForAKIP848Group(t *testing.T) {
 		t.Fatal(err)
 	}
 	opts := []kgo.Opt{kgo.ServerSideBalancer(), kgo.DisableAutoCommit(), kgo.Rack("here")}
-	startReader(t, c, group, topic, opts...)
-	startReader(t, c, group, topic, opts...)
+	harness.StartReader(t, c, group, topic, opts...)
+	harness.StartReader(t, c, group, topic, opts...)
 	harness.Eventually(t, "both members of the consumer group have three partitions", func() (bool, string) {
 		rows, seen := groupsIfAny(t, c, group)
 		if len(rows) != 1 || len(rows[0].Members) != 2 || *rows[0].State != "Stable" {
@@ -132,7 +132,7 @@ func TestPlanComparesAssignorsForAKIP848Group(t *testing.T) {
 		return true, seen
 	})
 
-	p := g.plan(t, group, "--weights", "lag", "--tolerance", "0", "--assignor", "balanced", "--assignor", "keep")
+	p := groupctlPlan(t, g, group, "--weights", "lag", "--tolerance", "0", "--assignor", "balanced", "--assignor", "keep")
 	if got := fmt.Sprint(p.Problem.Group.Topics[0].Weights); got != "[10 10 10 10 10 100]" {
 		t.Errorf("got the lag %s, want [10 10 10 10 10 100]", got)
 	}

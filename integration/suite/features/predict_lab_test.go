@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"cmp"
@@ -33,7 +33,7 @@ type electionLab struct {
 	of     map[int32]*inspect.Inspector // each queries only that node
 	topics []string
 	groups []string
-	ctl    groupctl
+	ctl    harness.Groupctl
 	elr    bool           // whether the cluster has eligible leader replicas
 	down   map[int32]bool // true after a clean shutdown
 
@@ -68,7 +68,7 @@ func newElectionLab(t *testing.T, options ...cluster.Option) *electionLab {
 		l.of[id] = inspect.New(harness.NewClient(t, c, onlyNode(c, id)...), inspect.SkipMinISR())
 	}
 	started := time.Now()
-	l.ctl = buildGroupctl(t, c)
+	l.ctl = harness.BuildGroupctl(t, c)
 	built := time.Now()
 	l.createTopics([]placedTopic{
 		{20, 1, 1, false}, {10, 1, 1, true},
@@ -168,7 +168,7 @@ func (l *electionLab) placeFirst(topic string, replicas ...int32) {
 	if resp, err := kadm.NewClient(l.client).AlterPartitionAssignments(ctx, move); cmp.Or(err, resp.Error()) != nil {
 		l.t.Fatal(err, resp.Error())
 	}
-	leadersOf(l.t, l.in, topic, func(rows []inspect.Partition) bool {
+	harness.LeadersOf(l.t, l.in, topic, func(rows []inspect.Partition) bool {
 		return len(rows) > 0 && slices.Equal(rows[0].Replicas, replicas) && sameBrokers(rows[0].ISR, replicas)
 	})
 }
@@ -196,7 +196,7 @@ func (l *electionLab) commitFor(groups []string) {
 		working.Go(func() {
 			for name := range names {
 				ctx, cancel := context.WithTimeout(l.t.Context(), harness.Patience)
-				err := commitOffsets(ctx, admin, name, offsets)
+				err := harness.CommitOffsets(ctx, admin, name, offsets)
 				cancel()
 				if err != nil {
 					errs <- fmt.Errorf("group %s: %w", name, err)

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -151,7 +151,7 @@ func (l *electionLab) commandAgrees(line string, o predict.Outcome) {
 	}
 	printsTheSame(args, func() (predict.Outcome, error) {
 		var printed predict.Outcome
-		_, err := l.ctl.tryJSON(l.t, 0, &printed, args...)
+		_, err := l.ctl.TryJSON(l.t, 0, &printed, args...)
 		return printed, err
 	})
 	if len(strings.Split(nodes, ",")) > 1 {
@@ -161,7 +161,7 @@ func (l *electionLab) commandAgrees(line string, o predict.Outcome) {
 	args = append(args, "--rolling")
 	printsTheSame(args, func() (predict.Outcome, error) {
 		var rolling predict.Rolling
-		if _, err := l.ctl.tryJSON(l.t, 0, &rolling, args...); err != nil {
+		if _, err := l.ctl.TryJSON(l.t, 0, &rolling, args...); err != nil {
 			return predict.Outcome{}, err
 		}
 		if len(rolling.Rounds) != 1 {
@@ -262,7 +262,7 @@ func (l *electionLab) state() predict.Cluster {
 			}
 		}
 		if c.Controller == nil || len(c.Voters) != labNodes || len(c.Groups) != labGroups || len(c.Partitions) != 250 || c.ELR != l.elr {
-			return false, fmt.Sprintf("controller %s, %d voters, %d groups, %d partitions, ELR %v", show(c.Controller), len(c.Voters), len(c.Groups), len(c.Partitions), c.ELR)
+			return false, fmt.Sprintf("controller %s, %d voters, %d groups, %d partitions, ELR %v", harness.Show(c.Controller), len(c.Voters), len(c.Groups), len(c.Partitions), c.ELR)
 		}
 		if l.candidates != nil && !slices.Contains(l.candidates, *c.Controller) {
 			return false, fmt.Sprintf("the controller is %d, predicted one of %v", *c.Controller, l.candidates)
@@ -387,7 +387,7 @@ func (l *electionLab) coordinatorsAre(ctx context.Context, predicted map[string]
 			coordinator = *row.Coordinator
 		}
 		if !slices.Contains(predicted[row.Name], coordinator) {
-			return false, fmt.Sprintf("group %s is coordinated by %s, predicted %v", row.Name, show(row.Coordinator), predicted[row.Name])
+			return false, fmt.Sprintf("group %s is coordinated by %s, predicted %v", row.Name, harness.Show(row.Coordinator), predicted[row.Name])
 		}
 	}
 	return true, ""

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -32,7 +32,7 @@ func TestProduceDeadLettersOnlyInputsWithRejectedOutput(t *testing.T) {
 			target := harness.NewTopicWith(t, c, 1, map[string]string{"max.message.bytes": "100000", "cleanup.policy": "compact"})
 			harness.Produce(t, c, source, inputs)
 
-			var forwarder *runner
+			var forwarder *harness.Runner
 			started := make(chan struct{}) // closed once forwarder is set
 			forward := func(ctx context.Context, records []*kgo.Record) error {
 				<-started
@@ -55,7 +55,7 @@ func TestProduceDeadLettersOnlyInputsWithRejectedOutput(t *testing.T) {
 					return forward(ctx, []*kgo.Record{record})
 				})
 			}
-			forwarder = startBatchHandler(t, c, group, source, "forwarder", func(cfg *member.Config) {
+			forwarder = harness.StartBatchHandler(t, c, group, source, "forwarder", func(cfg *member.Config) {
 				cfg.DeadLetterTopic = dead
 				cfg.OnFailure = member.DeadLetterPermanent
 			}, handler)
@@ -64,7 +64,7 @@ func TestProduceDeadLettersOnlyInputsWithRejectedOutput(t *testing.T) {
 				committed := harness.CommittedSum(t, c, group)
 				return committed == inputs, fmt.Sprintf("%d of %d", committed, inputs)
 			})
-			forwarder.close(t)
+			forwarder.MustClose(t)
 
 			bad := []string{oversized, keyless}
 			if got := readSortedValues(t, c, dead); !slices.Equal(got, bad) {

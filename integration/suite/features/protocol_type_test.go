@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -63,21 +63,21 @@ func TestCustomProtocolTypeExcludesConsumers(t *testing.T) {
 	} else {
 		t.Log(message)
 	}
-	rejected := startRunner(t, c, group, topic, newRecordLog(), func(cfg *member.Config) { cfg.GroupProtocol = member.ConsumerProtocol })
+	rejected := harness.StartRunner(t, c, group, topic, harness.NewRecordLog(), func(cfg *member.Config) { cfg.GroupProtocol = member.ConsumerProtocol })
 	harness.Eventually(t, "a KIP-848 Member reports its rejection", func() (bool, string) {
-		for _, e := range rejected.allEvents() {
+		for _, e := range rejected.AllEvents() {
 			if e.Kind == member.EventLost && errors.Is(e.Err, kerr.GroupIDNotFound) {
 				return true, ""
 			}
 		}
-		return false, fmt.Sprint(rejected.allEvents())
+		return false, fmt.Sprint(rejected.AllEvents())
 	})
-	for _, e := range rejected.allEvents() {
+	for _, e := range rejected.AllEvents() {
 		if e.Kind == member.EventFetchFailed {
 			t.Errorf("got a fetch-failed event with %v, want only a lost event", e.Err)
 		}
 	}
-	rejected.close(t)
+	rejected.MustClose(t)
 	join := kmsg.NewPtrJoinGroupRequest()
 	join.Group, join.ProtocolType, join.SessionTimeoutMillis, join.RebalanceTimeoutMillis = group, "consumer", 10_000, 10_000
 	protocol := kmsg.NewJoinGroupRequestProtocol()

@@ -1,11 +1,10 @@
-package integration
+package features
 
 import (
 	"context"
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strconv"
@@ -30,12 +29,12 @@ func TestTheDynamicQuorumOfAnOlderKafka(t *testing.T) {
 	c := cluster.Start(t, cluster.WithVersion("3.9.2"), cluster.WithDynamicQuorum(),
 		// As during a rolling change that enables KIP-848.
 		cluster.WithNodeProperty(withConsumerGroups, "group.coordinator.rebalance.protocols", "classic,consumer"))
-	topic := newPlacedTopic(t, c, [][]int32{{1, 2, 3}})
+	topic := harness.NewPlacedTopic(t, c, [][]int32{{1, 2, 3}})
 	in := inspect.New(harness.NewClient(t, c))
-	found := controllerOf(t, in, func(c inspect.Controller) bool {
+	found := harness.ControllerOf(t, in, func(c inspect.Controller) bool {
 		return !slices.ContainsFunc(c.Voters, func(v inspect.QuorumNode) bool { return v.Lag == nil || v.LastCaughtUp == nil })
 	}, harness.Patience)
-	found = sameAsTool(t, c, in, found)
+	found = harness.SameAsTool(t, c, in, found)
 	votersAreDynamic(t, found)
 	sameReplication(t, c, in)
 	partitions, err := in.Partitions(t.Context(), topic)
@@ -46,14 +45,14 @@ func TestTheDynamicQuorumOfAnOlderKafka(t *testing.T) {
 	if err != nil || brokers.Err() != nil || len(brokers.Warnings) > 0 || len(brokers.Data) != 3 {
 		t.Errorf("got %v, %+v; want 3 brokers", err, brokers)
 	}
-	groupViewsAreComplete(t, c)
-	groupIsWatchedAndExplained(t, c)
+	harness.GroupViewsAreComplete(t, c)
+	harness.GroupIsWatchedAndExplained(t, c)
 	consumerGroupsOfAnOlderKafka(t, c, withConsumerGroups, without)
 	coordinatorOf(t, in, "orders")
 	coordinatorOf(t, in, "日本")
-	g := buildGroupctl(t, c)
+	g := harness.BuildGroupctl(t, c)
 	for _, command := range [][]string{{"cluster", "controller"}, {"cluster", "brokers"}, {"topic", "leaders", topic}} {
-		g.show(t, command...)
+		groupctlShow(t, g, command...)
 	}
 }
 
@@ -91,15 +90,15 @@ func compareReplication(t *testing.T, c *cluster.Cluster, in *inspect.Inspector)
 	caughtUp := func(c inspect.Controller) bool {
 		return !slices.ContainsFunc(slices.Concat(c.Voters, c.Observers), func(n inspect.QuorumNode) bool { return n.Lag == nil || n.LastCaughtUp == nil || n.LastFetch == nil })
 	}
-	before := controllerOf(t, in, caughtUp, harness.Patience)
+	before := harness.ControllerOf(t, in, caughtUp, harness.Patience)
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	out, err := c.Tool(ctx, *before.Node, "MetadataQuorumCommand",
-		"--bootstrap-server", c.InternalSeeds()[slotOf(c, *before.Node)], "describe", "--replication")
+		"--bootstrap-server", c.InternalSeeds()[harness.SlotOf(c, *before.Node)], "describe", "--replication")
 	if err != nil {
 		return after, fmt.Sprint(err, out)
 	}
-	after = controllerOf(t, in, caughtUp, harness.Patience)
+	after = harness.ControllerOf(t, in, caughtUp, harness.Patience)
 	reported := map[string][]string{} // the tool's rows by role and node
 	for line := range strings.Lines(out) {
 		if f := strings.Fields(line); len(f) == 7 && f[0] != "NodeId" {
@@ -144,7 +143,7 @@ func controllerObserves(t *testing.T, c *cluster.Cluster) {
 	cluster.Full(t)
 	client := harness.NewClient(t, c)
 	in := inspect.New(client)
-	before := controllerOf(t, in, func(inspect.Controller) bool { return true }, harness.Patience)
+	before := harness.ControllerOf(t, in, func(inspect.Controller) bool { return true }, harness.Patience)
 	votersAreDynamic(t, before)
 	removed := *before.Node%3 + 1
 	directory, err := base64.RawURLEncoding.DecodeString(*before.Voters[removed-1].Directory)
@@ -163,17 +162,17 @@ func controllerObserves(t *testing.T, c *cluster.Cluster) {
 		// An earlier attempt may have succeeded and lost its response.
 		return err == nil || errors.Is(err, kerr.VoterNotFound), fmt.Sprint(err)
 	})
-	controllerOf(t, in, func(c inspect.Controller) bool {
+	harness.ControllerOf(t, in, func(c inspect.Controller) bool {
 		return len(c.Voters) == 2 && len(c.Observers) == 1 && c.Observers[0].Node == removed && c.Observers[0].Lag != nil && *c.Observers[0].Lag < 100
 	}, harness.Patience)
 	after := sameReplication(t, c, in)
 	if o := after.Observers[0]; o.Endpoints != nil || *o.Directory != *before.Voters[removed-1].Directory {
 		t.Errorf("got %+v, want the former voter's directory and no endpoints", o)
 	}
-	g := buildGroupctl(t, c)
+	g := harness.BuildGroupctl(t, c)
 	shown := regexp.MustCompile(fmt.Sprintf(`(?m)^%d +observer +\d+ +\d+ +\S+( ago)? +- +%s$`, removed, *after.Observers[0].Directory))
 	harness.Eventually(t, "groupctl shows the observer", func() (bool, string) {
-		out, err := g.try(t, "cluster", "controller")
+		out, err := g.Try(t, "cluster", "controller")
 		return err == nil && shown.MatchString(out), fmt.Sprint(err, out)
 	})
 	// An observer does not count toward the majority.
@@ -189,7 +188,7 @@ func controllerObserves(t *testing.T, c *cluster.Cluster) {
 func fencedBrokerVotes(t *testing.T, c *cluster.Cluster) {
 	cluster.Full(t)
 	in := inspect.New(harness.NewClient(t, c))
-	before := controllerOf(t, in, func(c inspect.Controller) bool { return len(c.Voters) == 2 }, harness.Patience)
+	before := harness.ControllerOf(t, in, func(c inspect.Controller) bool { return len(c.Voters) == 2 }, harness.Patience)
 	voter := before.Voters[0].Node
 	if voter == *before.Node {
 		voter = before.Voters[1].Node
@@ -223,27 +222,19 @@ func fencedBrokerVotes(t *testing.T, c *cluster.Cluster) {
 	predicted("both votes are needed, so a crash loses the quorum", predict.Crash(voter), func(q predict.Quorum) bool {
 		return len(q.Up) == 1 && !*q.Kept
 	})
-	controllerOf(t, in, func(now inspect.Controller) bool {
+	harness.ControllerOf(t, in, func(now inspect.Controller) bool {
 		return slices.ContainsFunc(now.Voters, func(v inspect.QuorumNode) bool {
 			return v.Node == voter && v.LastFetch != nil && v.Lag != nil && *v.Lag <= 100
 		})
 	}, harness.Patience)
 }
 
-// show runs groupctl with table output, and logs it.
-func (g groupctl) show(t *testing.T, args ...string) {
+// groupctlShow runs groupctl with table output, and logs it.
+func groupctlShow(t *testing.T, g harness.Groupctl, args ...string) {
 	t.Helper()
-	out, err := g.try(t, args...)
+	out, err := g.Try(t, args...)
 	if err != nil {
 		t.Errorf("%q: %v", args, err)
 	}
 	t.Logf("groupctl %s\n%s", strings.Join(args, " "), out)
-}
-
-func (g groupctl) try(t *testing.T, args ...string) (string, error) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
-	defer cancel()
-	out, err := exec.CommandContext(ctx, g.path, append([]string{"-b", strings.Join(g.c.Seeds(), ","), "--timeout", "1m"}, args...)...).CombinedOutput()
-	return string(out), err
 }

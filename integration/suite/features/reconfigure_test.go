@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"testing"
@@ -18,9 +18,9 @@ func TestAStaticFollowerGetsANewTopicAndItsNewPartitions(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
 	orders, refunds, group := harness.NewTopic(t, c, 2), harness.NewTopic(t, c, 2), harness.UniqueName(t, "group")
-	handled := newRecordLog()
-	start := func(instance string, topics ...string) *runner {
-		return startRunner(t, c, group, orders, handled, func(cfg *member.Config) {
+	handled := harness.NewRecordLog()
+	start := func(instance string, topics ...string) *harness.Runner {
+		return harness.StartRunner(t, c, group, orders, handled, func(cfg *member.Config) {
 			cfg.Topics, cfg.Protocols = topics, []member.Protocol{{Assignor: assign.Balanced{}}}
 			cfg.Traits.MaxPartitions = map[string]int32{"leader": 1}[instance]
 			cfg.Client = append(cfg.Client, kgo.InstanceID(instance), kgo.MetadataMaxAge(time.Hour))
@@ -31,16 +31,16 @@ func TestAStaticFollowerGetsANewTopicAndItsNewPartitions(t *testing.T) {
 	harness.Eventually(t, "the first member leads", func() (bool, string) { return leader.Leading(), string(leader.State()) })
 	follower := start("follower", orders)
 	awaitOwned(t, []int{1, 1}, leader, follower)
-	rebalances := len(leader.all(member.EventPlanned))
+	rebalances := len(leader.All(member.EventPlanned))
 
-	follower.close(t)
+	follower.MustClose(t)
 	follower = start("follower", orders)
 	awaitOwned(t, []int{1, 1}, leader, follower)
-	follower.close(t)
+	follower.MustClose(t)
 	follower = start("follower", orders, refunds)
 	harness.Produce(t, c, refunds, 10)
-	handled.awaitDistinct(t, 10)
-	if got := len(leader.all(member.EventPlanned)) - rebalances; got != 1 {
+	handled.AwaitDistinct(t, 10)
+	if got := len(leader.All(member.EventPlanned)) - rebalances; got != 1 {
 		t.Errorf("got %d rebalances for an unchanged and a changed restart, want 1", got)
 	}
 

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -31,9 +31,9 @@ func TestRecoveryFromAnAssignorThatFailsForAMinute(t *testing.T) {
 		}
 		return assign.Balanced{MaxMoves: 3}.Assign(g)
 	})
-	log := newRecordLog()
-	start := func() *runner {
-		return startRunner(t, c, group, topic, log, func(cfg *member.Config) { cfg.Protocols = []member.Protocol{{Assignor: ring}} })
+	log := harness.NewRecordLog()
+	start := func() *harness.Runner {
+		return harness.StartRunner(t, c, group, topic, log, func(cfg *member.Config) { cfg.Protocols = []member.Protocol{{Assignor: ring}} })
 	}
 	leader := start()
 	awaitOwned(t, []int{12}, leader)
@@ -44,9 +44,9 @@ func TestRecoveryFromAnAssignorThatFailsForAMinute(t *testing.T) {
 
 	began := time.Now()
 	awaitOwned(t, []int{4, 4, 4}, leader, start(), start())
-	t.Logf("balanced after %s, %d fallbacks and %d rebalances", time.Since(began).Round(time.Second), len(leader.all(member.EventFallback)), len(leader.all(member.EventPlanned)))
-	log.awaitDistinct(t, written())
-	if err, twice := leader.Health().Err, log.redelivered(); err != nil || len(twice) > 0 {
+	t.Logf("balanced after %s, %d fallbacks and %d rebalances", time.Since(began).Round(time.Second), len(leader.All(member.EventFallback)), len(leader.All(member.EventPlanned)))
+	log.AwaitDistinct(t, written())
+	if err, twice := leader.Health().Err, log.Redelivered(); err != nil || len(twice) > 0 {
 		t.Errorf("got the error %v and the redelivered records %v, want neither", err, twice)
 	}
 }
@@ -60,21 +60,21 @@ func TestRecoveryFromAHandlerThatHangsUntilItIsCanceled(t *testing.T) {
 		cfg.StallTimeout = 10 * time.Second
 		cfg.OnStall = member.StallRelease
 	}
-	log := newRecordLog()
-	healthy := startRunner(t, c, group, topic, log, configure)
-	sick := startHandler(t, c, group, topic, "sick", configure, func(ctx context.Context, _ *kgo.Record) error {
+	log := harness.NewRecordLog()
+	healthy := harness.StartRunner(t, c, group, topic, log, configure)
+	sick := harness.StartHandler(t, c, group, topic, "sick", configure, func(ctx context.Context, _ *kgo.Record) error {
 		<-ctx.Done()
 		return ctx.Err()
 	})
 	awaitOwned(t, []int{2, 2}, healthy, sick)
 
 	began := time.Now()
-	before := len(healthy.all(member.EventAssigned))
+	before := len(healthy.All(member.EventAssigned))
 	written := startPacedWriter(t, c, topic, 20*time.Millisecond)
 	harness.Eventually(t, "the sick member has released every partition", func() (bool, string) {
 		h := sick.Health()
 		return healthy.Health().Owned == 4 && errors.Is(h.Err, member.ErrStalled), h.String()
 	})
-	log.awaitDistinct(t, written())
-	t.Logf("handled %d records after %s and %d rebalances", log.distinct(), time.Since(began).Round(time.Second), len(healthy.all(member.EventAssigned))-before)
+	log.AwaitDistinct(t, written())
+	t.Logf("handled %d records after %s and %d rebalances", log.Distinct(), time.Since(began).Round(time.Second), len(healthy.All(member.EventAssigned))-before)
 }

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"encoding/json"
@@ -26,7 +26,7 @@ func TestTheImageOfAReleaseDescribesAGroup(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
 	topic, group := harness.NewTopic(t, c, 2), harness.UniqueName(t, "group")
-	member, _ := startReader(t, c, group, topic).awaitMembership(t)
+	member, _ := harness.StartReader(t, c, group, topic).AwaitMembership(t)
 
 	out := runImage(t, loadImage(t), "--bootstrap-server", strings.Join(c.Seeds(), ","), "group", "describe", group, "--output", "json")
 	var answer struct{ Data []inspect.Group }
@@ -43,7 +43,7 @@ func TestTheImageOfAReleaseDescribesAGroup(t *testing.T) {
 func loadImage(t *testing.T) string {
 	t.Helper()
 	folder := t.TempDir()
-	if output, err := exec.Command("go", "-C", "../tools", "run", "./release", "-out", folder, "-platforms", "linux/"+runtime.GOARCH).CombinedOutput(); err != nil {
+	if output, err := exec.Command("go", "-C", "../../../tools", "run", "./release", "-out", folder, "-platforms", "linux/"+runtime.GOARCH).CombinedOutput(); err != nil {
 		t.Fatalf("building the release: %v: %s", err, output)
 	}
 	archives, err := filepath.Glob(filepath.Join(folder, "groupctl_*_image_*.tar"))

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -40,15 +40,15 @@ func changesProtocol(t *testing.T, old, next member.Protocol) {
 	c := cluster.Shared(t)
 	topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
 	admin := kadm.NewClient(harness.NewClient(t, c))
-	b := newRecordLog()
-	b.before = func(ctx context.Context, _ *kgo.Record) error { // keeps records in flight most of the time
+	b := harness.NewRecordLog()
+	b.Before = func(ctx context.Context, _ *kgo.Record) error { // keeps records in flight most of the time
 		select {
 		case <-time.After(50 * time.Millisecond):
 		case <-ctx.Done():
 		}
 		return ctx.Err()
 	}
-	var ours []*runner
+	var ours []*harness.Runner
 	var peers []*javaConsumer
 	// A seat is a member across its restarts.
 	type seat struct {
@@ -65,11 +65,11 @@ func changesProtocol(t *testing.T, old, next member.Protocol) {
 			peers = append(peers, j)
 			return seat{j.stop, func() int { return len(j.partitions()) }}
 		}
-		r := startRunner(t, c, group, topic, b, func(cfg *member.Config) {
+		r := harness.StartRunner(t, c, group, topic, b, func(cfg *member.Config) {
 			cfg.Protocols = offered
 		})
 		ours = append(ours, r)
-		return seat{func() { r.close(t) }, func() int { return r.Health().Owned }}
+		return seat{func() { r.MustClose(t) }, func() int { return r.Health().Owned }}
 	}
 	isJava := func(i int) bool { return i == size-1 }
 	seats := make([]seat, size)
@@ -104,7 +104,7 @@ func changesProtocol(t *testing.T, old, next member.Protocol) {
 	}
 	records := written()
 	handled := func() map[string]int {
-		all := b.counts()
+		all := b.Counts()
 		for _, j := range peers {
 			for value, n := range j.values() {
 				all[value] += n
@@ -127,7 +127,7 @@ func changesProtocol(t *testing.T, old, next member.Protocol) {
 	}
 	var all []tenure
 	for _, r := range ours {
-		all = append(all, r.tenures()...)
+		all = append(all, tenuresOf(r)...)
 	}
 	for _, j := range peers {
 		all = append(all, j.tenures()...)

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -23,8 +23,8 @@ func failuresFollowDecisions(t *testing.T, c *cluster.Cluster, protocol member.G
 	topic, deadLetters, group := harness.NewTopic(t, c, 1), harness.NewTopic(t, c, 1), harness.UniqueName(t, "group")
 	harness.Produce(t, c, topic, records)
 	var fixed atomic.Bool
-	b := newRecordLog()
-	b.before = func(_ context.Context, r *kgo.Record) error {
+	b := harness.NewRecordLog()
+	b.Before = func(_ context.Context, r *kgo.Record) error {
 		switch {
 		case r.Offset == skipped, r.Offset == dead, r.Offset == stops && !fixed.Load(), r.Offset == ends:
 			return fmt.Errorf("cannot handle %s", r.Value)
@@ -32,7 +32,7 @@ func failuresFollowDecisions(t *testing.T, c *cluster.Cluster, protocol member.G
 		return nil
 	}
 	decisions := map[int64]member.Decision{skipped: member.Skip, dead: member.DeadLetter, stops: member.StopPartition, ends: member.StopMember}
-	r := startRunner(t, c, group, topic, b, func(cfg *member.Config) {
+	r := harness.StartRunner(t, c, group, topic, b, func(cfg *member.Config) {
 		cfg.GroupProtocol = protocol
 		cfg.Attempts, cfg.Backoff = 2, func(int) time.Duration { return time.Millisecond }
 		cfg.DeadLetterTopic = deadLetters
@@ -51,7 +51,7 @@ func failuresFollowDecisions(t *testing.T, c *cluster.Cluster, protocol member.G
 	}
 	at(stops)
 	for kind, offset := range map[member.EventKind]int64{member.EventSkipped: skipped, member.EventDeadLettered: dead} {
-		if reported := r.all(kind); len(reported) != 1 || reported[0].Offset != offset {
+		if reported := r.All(kind); len(reported) != 1 || reported[0].Offset != offset {
 			t.Errorf("%s: got %+v, want one event at offset %d", kind, reported, offset)
 		}
 	}
@@ -69,20 +69,20 @@ func failuresFollowDecisions(t *testing.T, c *cluster.Cluster, protocol member.G
 	if !r.Resume(topic, 0) {
 		t.Error("Resume returned false, want true")
 	}
-	r.awaitReturn(t)
+	r.AwaitReturn(t)
 	var failure *member.Failure
-	if !errors.As(r.failed, &failure) || failure.Records[0].Offset != ends {
-		t.Errorf("Run returned %v, want the Failure of the last failing record", r.failed)
+	if !errors.As(r.Failed, &failure) || failure.Records[0].Offset != ends {
+		t.Errorf("Run returned %v, want the Failure of the last failing record", r.Failed)
 	}
-	r.close(t)
+	r.MustClose(t)
 	at(ends)
 
-	b.before = nil
-	next := startRunner(t, c, group, topic, b, func(cfg *member.Config) { cfg.GroupProtocol = protocol })
-	b.awaitDistinct(t, records-2) // except the skipped and the dead-lettered record
-	next.close(t)
+	b.Before = nil
+	next := harness.StartRunner(t, c, group, topic, b, func(cfg *member.Config) { cfg.GroupProtocol = protocol })
+	b.AwaitDistinct(t, records-2) // except the skipped and the dead-lettered record
+	next.MustClose(t)
 	at(records)
-	if twice := b.redelivered(); len(twice) > 0 {
+	if twice := b.Redelivered(); len(twice) > 0 {
 		t.Errorf("got the redelivered records %v, want none", twice)
 	}
 }
@@ -91,8 +91,8 @@ func failuresFollowDecisions(t *testing.T, c *cluster.Cluster, protocol member.G
 func newPartitionsAreConsumed(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
 	first, group := harness.NewTopic(t, c, 1), harness.UniqueName(t, "group")
 	second := first + "-later"
-	b := newRecordLog()
-	r := startRunner(t, c, group, "^"+first+".*$", b, func(cfg *member.Config) {
+	b := harness.NewRecordLog()
+	r := harness.StartRunner(t, c, group, "^"+first+".*$", b, func(cfg *member.Config) {
 		cfg.GroupProtocol = protocol
 		cfg.Client = append(cfg.Client, kgo.ConsumeRegex(), kgo.MetadataMinAge(100*time.Millisecond), kgo.MetadataMaxAge(time.Second))
 	})
@@ -109,5 +109,5 @@ func newPartitionsAreConsumed(t *testing.T, c *cluster.Cluster, protocol member.
 	awaitOwned(t, []int{5}, r)
 	harness.ProduceFrom(t, c, first, 0, 30)
 	harness.ProduceFrom(t, c, second, 30, 30)
-	b.awaitDistinct(t, 60)
+	b.AwaitDistinct(t, 60)
 }

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -76,7 +76,7 @@ func copyThroughARestart(t *testing.T, handler func(client *kgo.Client, output s
 	run := func(await func()) {
 		m, err := member.New(member.Config{
 			Group: group, Topics: []string{input}, MaxBatch: 20, CommitInterval: 50 * time.Millisecond,
-			Client: []kgo.Opt{kgo.SeedBrokers(c.Seeds()...), longSession},
+			Client: []kgo.Opt{kgo.SeedBrokers(c.Seeds()...), harness.LongSession},
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -41,8 +41,8 @@ func TestOffsetsOfRealLogs(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			start := func() *runner {
-				return startRunner(t, c, group, topic, newRecordLog(), func(cfg *member.Config) {
+			start := func() *harness.Runner {
+				return harness.StartRunner(t, c, group, topic, harness.NewRecordLog(), func(cfg *member.Config) {
 					cfg.GroupProtocol = protocol
 					cfg.Client = append(cfg.Client, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 				})
@@ -60,7 +60,7 @@ func TestOffsetsOfRealLogs(t *testing.T) {
 			at(11) // including the marker
 			write(20, kgo.TryAbort)
 			at(32)
-			first.close(t)
+			first.MustClose(t)
 
 			write(10, kgo.TryCommit) // up to offset 43
 			offsets := make(kadm.Offsets)
@@ -75,7 +75,7 @@ func TestOffsetsOfRealLogs(t *testing.T) {
 			next := start()
 			at(43)
 			time.Sleep(time.Second) // the event accompanies the records
-			if missed := next.all(member.EventOutOfRange); len(missed) != 1 || missed[0].Offset != 32 || missed[0].Records != 8 {
+			if missed := next.All(member.EventOutOfRange); len(missed) != 1 || missed[0].Offset != 32 || missed[0].Records != 8 {
 				t.Errorf("got %+v, want one event for 8 records from offset 32", missed)
 			}
 		})

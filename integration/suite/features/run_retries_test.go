@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -27,8 +27,8 @@ func failuresAreRetried(t *testing.T, c *cluster.Cluster, protocol member.GroupP
 	t.Cleanup(func() { _, _ = admin.DeleteTopics(context.Background(), names...) })
 	var mu sync.Mutex
 	failed := make(map[string][]time.Time)
-	b := newRecordLog()
-	b.before = func(_ context.Context, r *kgo.Record) error {
+	b := harness.NewRecordLog()
+	b.Before = func(_ context.Context, r *kgo.Record) error {
 		mu.Lock()
 		defer mu.Unlock()
 		value, now := string(r.Value), time.Now()
@@ -42,13 +42,13 @@ func failuresAreRetried(t *testing.T, c *cluster.Cluster, protocol member.GroupP
 		failed[value] = append(times, now)
 		return errors.New("not now")
 	}
-	r := startRunner(t, c, group, topic, b, func(cfg *member.Config) {
+	r := harness.StartRunner(t, c, group, topic, b, func(cfg *member.Config) {
 		cfg.GroupProtocol, cfg.RetryDelays, cfg.RetrySuffix = protocol, delays, "-later"
 	})
 	awaitOwned(t, []int{9}, r)
 	harness.Produce(t, c, topic, records)
-	b.awaitDistinct(t, records)
-	if twice := b.redelivered(); len(twice) > 0 || len(failed) != records/10 {
+	b.AwaitDistinct(t, records)
+	if twice := b.Redelivered(); len(twice) > 0 || len(failed) != records/10 {
 		t.Errorf("got %d failed records and the redeliveries %v, want 10 and none", len(failed), twice)
 	}
 	created, err := admin.ListTopics(t.Context(), append(names, topic)...)
@@ -64,5 +64,5 @@ func failuresAreRetried(t *testing.T, c *cluster.Cluster, protocol member.GroupP
 		sum := harness.CommittedSum(t, c, group)
 		return sum == records+2*records/10, fmt.Sprint(sum)
 	})
-	r.close(t)
+	r.MustClose(t)
 }

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -46,32 +46,32 @@ func TestRun(t *testing.T) {
 func partitionsAreHandedOver(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
 	const partitions = 6
 	topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
-	b := newRecordLog()
+	b := harness.NewRecordLog()
 	written := startWriter(t, c, topic)
 	on := func(cfg *member.Config) { cfg.GroupProtocol = protocol }
-	first := startRunner(t, c, group, topic, b, on)
+	first := harness.StartRunner(t, c, group, topic, b, on)
 	awaitOwned(t, []int{6}, first)
-	second := startRunner(t, c, group, topic, b, on)
+	second := harness.StartRunner(t, c, group, topic, b, on)
 	awaitOwned(t, []int{3, 3}, first, second)
-	third := startRunner(t, c, group, topic, b, on)
+	third := harness.StartRunner(t, c, group, topic, b, on)
 	awaitOwned(t, []int{2, 2, 2}, first, second, third)
 	id, _ := first.Client().GroupMetadata()
-	first.close(t)
+	first.MustClose(t)
 	hasLeft(t, c, group, protocol, id)
 	awaitOwned(t, []int{3, 3}, second, third)
 	records := written()
-	b.awaitDistinct(t, records)
-	second.close(t)
-	third.close(t)
-	if twice := b.redelivered(); len(twice) > 0 {
+	b.AwaitDistinct(t, records)
+	second.MustClose(t)
+	third.MustClose(t)
+	if twice := b.Redelivered(); len(twice) > 0 {
 		t.Errorf("got %d redelivered records, want none: %.100v", len(twice), twice)
 	}
 	if sum := harness.CommittedSum(t, c, group); sum != int64(records) {
 		t.Errorf("got %d committed offsets, want %d", sum, records)
 	}
-	for _, r := range []*runner{first, second, third} {
-		if r.awaitReturn(t); r.failed != nil {
-			t.Errorf("Run returned %v, want nil", r.failed)
+	for _, r := range []*harness.Runner{first, second, third} {
+		if r.AwaitReturn(t); r.Failed != nil {
+			t.Errorf("Run returned %v, want nil", r.Failed)
 		}
 	}
 }
@@ -109,13 +109,13 @@ func hasLeft(t *testing.T, c *cluster.Cluster, group string, protocol member.Gro
 // recreatedTopicIsConsumed deletes and recreates a topic while a member consumes it.
 func recreatedTopicIsConsumed(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
 	topic, group := harness.NewTopic(t, c, 2), harness.UniqueName(t, "group")
-	b := newRecordLog()
-	r := startRunner(t, c, group, topic, b, func(cfg *member.Config) {
+	b := harness.NewRecordLog()
+	r := harness.StartRunner(t, c, group, topic, b, func(cfg *member.Config) {
 		cfg.GroupProtocol = protocol
 		cfg.Client = append(cfg.Client, kgo.MetadataMinAge(100*time.Millisecond), kgo.MetadataMaxAge(time.Second))
 	})
 	harness.Produce(t, c, topic, 50)
-	b.awaitDistinct(t, 50)
+	b.AwaitDistinct(t, 50)
 	admin := kadm.NewClient(harness.NewClient(t, c))
 	if _, err := admin.DeleteTopic(t.Context(), topic); err != nil {
 		t.Fatal(err)
@@ -130,15 +130,15 @@ func recreatedTopicIsConsumed(t *testing.T, c *cluster.Cluster, protocol member.
 	for _, id := range c.NodeIDs() {
 		its := kadm.NewClient(harness.NewClient(t, c, onlyNode(c, id)...))
 		harness.Eventually(t, fmt.Sprintf("broker %d knows the new topic", id), func() (bool, string) {
-			topics, err := its.ListTopics(uncached(t), topic)
+			topics, err := its.ListTopics(harness.Uncached(t), topic)
 			return err == nil && topics[topic].ID == created.ID, fmt.Sprint(err, topics[topic].ID, created.ID)
 		})
 	}
 	harness.WaitForTopic(t, c, topic)
 	harness.Produce(t, c, topic, 80)
-	b.awaitDistinct(t, 80) // 50 of them repeat the earlier values
+	b.AwaitDistinct(t, 80) // 50 of them repeat the earlier values
 	harness.Eventually(t, "the member reports the recreated topic", func() (bool, string) {
-		return len(r.all(member.EventRecreated)) > 0, ""
+		return len(r.All(member.EventRecreated)) > 0, ""
 	})
 	harness.Eventually(t, "the new topic is fully committed", func() (bool, string) {
 		sum := harness.CommittedSum(t, c, group)

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -27,9 +27,9 @@ func TestFailedRecordsSurviveADeletedRetryTopic(t *testing.T) {
 	producer := harness.NewClient(t, c, kgo.ProducerBatchCompression(kgo.GzipCompression()))
 	admin := kadm.NewClient(producer)
 	t.Cleanup(func() { _, _ = admin.DeleteTopic(context.Background(), retries) })
-	b := newRecordLog()
-	b.before = func(context.Context, *kgo.Record) error { return errors.New("not now") }
-	r := startRunner(t, c, group, topic, b, func(cfg *member.Config) {
+	b := harness.NewRecordLog()
+	b.Before = func(context.Context, *kgo.Record) error { return errors.New("not now") }
+	r := harness.StartRunner(t, c, group, topic, b, func(cfg *member.Config) {
 		cfg.RetryDelays, cfg.RetrySuffix, cfg.DeadLetterTopic = []time.Duration{100 * time.Millisecond}, "-later", dead
 		cfg.OnFailure = func(context.Context, member.Failure) member.Decision { return member.DeadLetter }
 		cfg.Client = append(cfg.Client, kgo.DefaultProduceTopic(topic), kgo.DefaultProduceTopicAlways(), kgo.ManualFlushing())
@@ -44,7 +44,7 @@ func TestFailedRecordsSurviveADeletedRetryTopic(t *testing.T) {
 			t.Fatal(err)
 		}
 		harness.Eventually(t, fmt.Sprintf("%d records are retried and dead-lettered", want), func() (bool, string) {
-			retried, deadLettered := len(r.all(member.EventRetryLater)), len(r.all(member.EventDeadLettered))
+			retried, deadLettered := len(r.All(member.EventRetryLater)), len(r.All(member.EventDeadLettered))
 			return retried == want && deadLettered == want, fmt.Sprint(retried, deadLettered)
 		})
 	}
@@ -52,9 +52,9 @@ func TestFailedRecordsSurviveADeletedRetryTopic(t *testing.T) {
 	if _, err := admin.DeleteTopic(t.Context(), retries); err != nil {
 		t.Fatal(err)
 	}
-	harness.Eventually(t, "the member notices the deletion", func() (bool, string) { return len(r.all(member.EventRecreated)) > 0, "" })
+	harness.Eventually(t, "the member notices the deletion", func() (bool, string) { return len(r.All(member.EventRecreated)) > 0, "" })
 	fail(2)
-	r.close(t)
+	r.MustClose(t)
 
 	described, err := admin.DescribeTopicConfigs(t.Context(), retries)
 	if err != nil {

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -70,7 +70,8 @@ func startSarama(t *testing.T, c *cluster.Cluster, group, topic string, protocol
 }
 
 // Setup, Cleanup and ConsumeClaim implement sarama.ConsumerGroupHandler.
-func (s *saramaConsumer) Setup(sarama.ConsumerGroupSession) error   { return nil }
+func (s *saramaConsumer) Setup(sarama.ConsumerGroupSession) error { return nil }
+
 func (s *saramaConsumer) Cleanup(sarama.ConsumerGroupSession) error { return nil }
 
 // ConsumeClaim runs as long as the member owns the partition.

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -25,8 +25,8 @@ func TestAGroupComesThroughASlowCoordinator(t *testing.T) {
 	c := cluster.Shared(t)
 	coordinator := c.NodeIDs()[0]
 	topic, group := harness.NewTopic(t, c, partitions), harness.GroupAt(t, c, coordinator)
-	leaders, handled := &team{ledger: harness.NewLedger(t)}, newRecordLog()
-	handled.before = func(ctx context.Context, _ *kgo.Record) error {
+	leaders, handled := &team{ledger: harness.NewLedger(t)}, harness.NewRecordLog()
+	handled.Before = func(ctx context.Context, _ *kgo.Record) error {
 		xtime.Sleep(ctx, 100*time.Millisecond)
 		return nil
 	}
@@ -34,9 +34,9 @@ func TestAGroupComesThroughASlowCoordinator(t *testing.T) {
 
 	link := greynet.Over(new(net.Dialer).DialContext)
 	t.Cleanup(link.Close)
-	var runners []*runner
+	var runners []*harness.Runner
 	for process := range 3 {
-		runners = append(runners, startRunner(t, c, group, topic, handled, func(cfg *member.Config) {
+		runners = append(runners, harness.StartRunner(t, c, group, topic, handled, func(cfg *member.Config) {
 			cfg.Lead, cfg.CommitInterval = leaders.lead(process), 0 // the default
 			cfg.Client = append(cfg.Client, kgo.Dialer(link.Dial), kgo.SessionTimeout(session), kgo.HeartbeatInterval(time.Second))
 		}))
@@ -49,7 +49,7 @@ func TestAGroupComesThroughASlowCoordinator(t *testing.T) {
 			t.Errorf("%s: got the terms %+v, want one that has not ended", when, terms)
 		}
 		for process, r := range runners {
-			for _, e := range slices.Concat(r.all(member.EventLost), r.all(member.EventFenced)) {
+			for _, e := range slices.Concat(r.All(member.EventLost), r.All(member.EventFenced)) {
 				t.Errorf("%s: member %d got the event %s (%v), want it to keep its lease", when, process, e.Kind, e.Err)
 			}
 		}
@@ -67,21 +67,21 @@ func TestAGroupComesThroughASlowCoordinator(t *testing.T) {
 	leader := harness.Terms(leaders.ledger.Entries())[0].Process
 	first, second := runners[(leader+1)%3], runners[(leader+2)%3]
 	id, _ := first.Client().GroupMetadata()
-	first.close(t)
+	first.MustClose(t)
 	hasLeft(t, c, group, member.ClassicProtocol, id)
 	awaitOwned(t, []int{3, 3}, runners[leader], second)
 	records := written()
-	handled.awaitDistinct(t, records)
+	handled.AwaitDistinct(t, records)
 	wantOneTermAndNoLoss("after a follower stopped")
 
-	second.close(t)
-	runners[leader].close(t)
+	second.MustClose(t)
+	runners[leader].MustClose(t)
 	for process, r := range runners {
-		if r.awaitReturn(t); r.failed != nil {
-			t.Errorf("Run of member %d returned %v, want nil", process, r.failed)
+		if r.AwaitReturn(t); r.Failed != nil {
+			t.Errorf("Run of member %d returned %v, want nil", process, r.Failed)
 		}
 	}
-	if twice := handled.redelivered(); len(twice) > 0 {
+	if twice := handled.Redelivered(); len(twice) > 0 {
 		t.Errorf("got %d redelivered records, want none: %.100v", len(twice), twice)
 	}
 	if sum := harness.CommittedSum(t, c, group); sum != int64(records) {

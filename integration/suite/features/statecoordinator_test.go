@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"fmt"
@@ -18,7 +18,7 @@ func TestComputedTransactionAndShareCoordinatorsMatchFindCoordinator(t *testing.
 	c := cluster.Shared(t)
 	client := harness.NewClient(t, c)
 	in := inspect.New(client, inspect.CreateInternalTopics())
-	names := groupNames()
+	names := harness.GroupNames()
 	agreed := func(kind, topic string, query func() (inspect.Answer[[]inspect.Coordinator], error)) []inspect.Coordinator {
 		t.Helper()
 		var rows []inspect.Coordinator

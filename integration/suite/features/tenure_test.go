@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -53,10 +54,10 @@ func (h *holdings) end(partition int32, at time.Time) {
 	}
 }
 
-// tenures requires that the member is closed.
-func (r *runner) tenures() []tenure {
-	h := &holdings{by: r.name, since: make(map[int32]time.Time)}
-	for _, e := range r.allEvents() {
+// tenuresOf requires that the member is closed.
+func tenuresOf(r *harness.Runner) []tenure {
+	h := &holdings{by: r.Name, since: make(map[int32]time.Time)}
+	for _, e := range r.AllEvents() {
 		switch e.Kind {
 		case member.EventAssigned:
 			for _, tp := range e.Assigned {

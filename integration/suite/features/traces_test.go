@@ -1,9 +1,8 @@
-package integration
+package features
 
 import (
 	"context"
 	"errors"
-	"net"
 	"sync/atomic"
 	"testing"
 
@@ -66,9 +65,9 @@ func TestTracedWorkEndsWithThePartition(t *testing.T) {
 			var cut atomic.Bool
 			t.Cleanup(func() { cut.Store(false) })
 			began, ended, handled := make(chan struct{}, 1), make(chan error, 1), make(chan struct{})
-			startHandler(t, c, group, topic, "first", func(cfg *member.Config) {
+			harness.StartHandler(t, c, group, topic, "first", func(cfg *member.Config) {
 				traced.configure(cfg)
-				cfg.Client = append(cfg.Client, kgo.Dialer(cutBy(&cut)))
+				cfg.Client = append(cfg.Client, kgo.Dialer(harness.CutBy(&cut)))
 			}, process(func(ctx context.Context) error {
 				began <- struct{}{}
 				<-ctx.Done()
@@ -77,7 +76,7 @@ func TestTracedWorkEndsWithThePartition(t *testing.T) {
 			}))
 			within(t, "the first member handles the record", began)
 			cut.Store(true)
-			startHandler(t, c, group, topic, "second", traced.configure, process(func(context.Context) error {
+			harness.StartHandler(t, c, group, topic, "second", traced.configure, process(func(context.Context) error {
 				select {
 				case why := <-ended:
 					if why == nil || errors.Is(why, context.Canceled) {
@@ -104,32 +103,4 @@ func within(t *testing.T, what string, comes <-chan struct{}) {
 	case <-ctx.Done():
 		t.Fatalf("timed out waiting until %s", what)
 	}
-}
-
-// cutBy returns a dialer whose dials and writes fail while cut is set.
-func cutBy(cut *atomic.Bool) func(context.Context, string, string) (net.Conn, error) {
-	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		if cut.Load() {
-			return nil, errCut
-		}
-		conn, err := (&net.Dialer{}).DialContext(ctx, network, address)
-		if err != nil {
-			return nil, err
-		}
-		return &cuttable{conn, cut}, nil
-	}
-}
-
-var errCut = errors.New("the member is cut off")
-
-type cuttable struct {
-	net.Conn
-	cut *atomic.Bool
-}
-
-func (c *cuttable) Write(b []byte) (int, error) {
-	if c.cut.Load() {
-		return 0, errCut
-	}
-	return c.Conn.Write(b)
 }

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -30,7 +30,7 @@ func (slowAcks) OnProduceRecordUnbuffered(*kgo.Record, error) { time.Sleep(30 * 
 func hasOutput(n int) bool { return n%20 < 17 }
 
 // transformExactlyOnce is a process that copies records. OnFailure would lose a record if an outage reached it.
-func transformExactlyOnce(ctx context.Context, cfg processConfig, send func(report)) error {
+func transformExactlyOnce(ctx context.Context, cfg harness.ProcessConfig, send func(harness.Report)) error {
 	m, err := member.New(member.Config{
 		Group: cfg.Group, Topics: []string{cfg.Topic}, HandOver: true,
 		HooksConfig: member.HooksConfig{Logger: slog.Default()},
@@ -44,7 +44,7 @@ func transformExactlyOnce(ctx context.Context, cfg processConfig, send func(repo
 		return err
 	}
 	return transact.Run(ctx, m, func(_ context.Context, r *kgo.Record) ([]*kgo.Record, error) {
-		send(report{Handled: []string{string(r.Key) + "/" + string(r.Value)}})
+		send(harness.Report{Handled: []string{string(r.Key) + "/" + string(r.Value)}})
 		if n, _ := strconv.Atoi(string(r.Value)); !hasOutput(n) {
 			return nil, nil
 		}
@@ -65,10 +65,10 @@ func outputIsExactlyOnce(t *testing.T, c *cluster.Cluster) {
 	from := harness.NewTopic(t, c, partitions)
 	to := harness.NewTopic(t, c, 3)
 	group := harness.UniqueName(t, "group")
-	start := func() *process {
-		return startProcessOf(t, processConfig{Seeds: c.Seeds(), Group: group, Topic: from, To: to, ExactlyOnce: true})
+	start := func() *harness.Process {
+		return harness.StartProcessOf(t, harness.ProcessConfig{Seeds: c.Seeds(), Group: group, Topic: from, To: to, ExactlyOnce: true})
 	}
-	processes := []*process{start(), start(), start()}
+	processes := []*harness.Process{start(), start(), start()}
 
 	// The key of a record is its partition, and its value counts up.
 	producer := harness.NewClient(t, c, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(100*time.Millisecond))
@@ -120,18 +120,18 @@ func outputIsExactlyOnce(t *testing.T, c *cluster.Cluster) {
 			return ok, fmt.Sprint(next, " of ", want)
 		})
 	}
-	signal := func(p *process, s syscall.Signal) {
+	signal := func(p *harness.Process, s syscall.Signal) {
 		if err := p.Signal(s); err != nil {
 			t.Fatal(err)
 		}
 	}
 
 	harness.Eventually(t, "every process transforms records", func() (bool, string) {
-		counts := handledCounts(processes)
+		counts := harness.HandledCounts(processes)
 		return counts[0] > 2 && counts[1] > 2 && counts[2] > 2, fmt.Sprint(counts)
 	})
 	catchUp("the start")
-	processes[0].kill(t)
+	processes[0].Kill(t)
 	signal(processes[1], syscall.SIGSTOP)
 	defer processes[1].Signal(syscall.SIGCONT)
 	start()
@@ -146,7 +146,7 @@ func outputIsExactlyOnce(t *testing.T, c *cluster.Cluster) {
 		victims = []int32{kadm.NewClient(producer).FindTxnCoordinators(t.Context(), id)[id].NodeID}
 	}
 	for _, id := range victims {
-		restart := kill(t, c, id)
+		restart := harness.Kill(t, c, id)
 		xtime.Sleep(t.Context(), time.Second)
 		catchUp(fmt.Sprintf("the loss of broker %d", id))
 		restart()

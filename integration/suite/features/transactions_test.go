@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -17,14 +17,14 @@ import (
 
 // copyInTransactions is a member with hooks that copies a topic. Each poll is one transaction,
 // which also commits the offsets.
-func copyInTransactions(ctx context.Context, cfg processConfig, send func(report)) error {
+func copyInTransactions(ctx context.Context, cfg harness.ProcessConfig, send func(harness.Report)) error {
 	hooks, err := member.NewHooks(member.HooksConfig{
 		Protocols: []member.Protocol{{Assignor: assign.Balanced{}}},
-		OnEvent:   func(e member.Event) { send(report{Event: e.Kind, Member: e.Member}) },
+		OnEvent:   func(e member.Event) { send(harness.Report{Event: e.Kind, Member: e.Member}) },
 		Lead: func(ctx context.Context, term member.Term) error {
-			send(report{Lead: "begin", Member: term.Member})
+			send(harness.Report{Lead: "begin", Member: term.Member})
 			<-ctx.Done()
-			send(report{Lead: "end", Member: term.Member})
+			send(harness.Report{Lead: "end", Member: term.Member})
 			return nil
 		},
 	})
@@ -67,7 +67,7 @@ func copyInTransactions(ctx context.Context, cfg processConfig, send func(report
 			return err
 		}
 		if committed {
-			send(report{Handled: values})
+			send(harness.Report{Handled: values})
 		}
 	}
 	return nil
@@ -83,12 +83,12 @@ func TestTransactionsCopyEachRecordOnceThoughTheLeaderIsKilled(t *testing.T) {
 	from := harness.NewTopic(t, c, partitions)
 	to := harness.NewTopic(t, c, 3)
 	group := harness.UniqueName(t, "group")
-	processes := make([]*process, 3)
+	processes := make([]*harness.Process, 3)
 	for i := range processes {
-		processes[i] = startProcessOf(t, processConfig{Seeds: c.Seeds(), Group: group, Topic: from, To: to})
+		processes[i] = harness.StartProcessOf(t, harness.ProcessConfig{Seeds: c.Seeds(), Group: group, Topic: from, To: to})
 	}
 	harness.WaitStable(t, c, group, from, len(processes), partitions)
-	leader := onlyLeader(t, processes)
+	leader := harness.OnlyLeader(t, processes)
 
 	producer := harness.NewClient(t, c, kgo.DefaultProduceTopic(from), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 	copied := make(map[string]int)
@@ -110,10 +110,10 @@ func TestTransactionsCopyEachRecordOnceThoughTheLeaderIsKilled(t *testing.T) {
 			}
 			harness.Eventually(t, "the leader copies records too", func() (bool, string) {
 				read()
-				counts := handledCounts([]*process{leader})
+				counts := harness.HandledCounts([]*harness.Process{leader})
 				return counts[0] > 0, fmt.Sprint(counts, len(copied))
 			})
-			leader.kill(t) // records are waiting, so it is in a transaction
+			leader.Kill(t) // records are waiting, so it is in a transaction
 			// Its open transaction blocks the successor's offset fetch until the transactional ID
 			// is taken over, as a restarted process would do.
 			replacement := harness.NewClient(t, c, kgo.TransactionalID(transactionalID(group, leader.PID())))
@@ -129,13 +129,13 @@ func TestTransactionsCopyEachRecordOnceThoughTheLeaderIsKilled(t *testing.T) {
 		read()
 		return len(copied) == records, fmt.Sprintf("%d of %d", len(copied), records)
 	})
-	var rest []*process
+	var rest []*harness.Process
 	for _, p := range processes {
 		if p != leader {
 			rest = append(rest, p)
 		}
 	}
-	onlyLeader(t, rest)
+	harness.OnlyLeader(t, rest)
 	for range 10 {
 		read() // catches late duplicates
 	}

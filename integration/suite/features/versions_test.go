@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"errors"
@@ -41,9 +41,9 @@ func TestOlderBrokers(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			// Otherwise the controller moves leaders back by itself.
 			c := cluster.Start(t, append(test.options, cluster.WithProperty("auto.leader.rebalance.enable", "false"))...)
-			awaitBrokersDown(t, inspect.New(harness.NewClient(t, c)))
-			groupViewsAreComplete(t, c)
-			groupIsWatchedAndExplained(t, c)
+			harness.AwaitBrokersDown(t, inspect.New(harness.NewClient(t, c)))
+			harness.GroupViewsAreComplete(t, c)
+			harness.GroupIsWatchedAndExplained(t, c)
 			stalledGroupIsReported(t, c)
 			if test.early {
 				t.Run("early consumer groups", func(t *testing.T) { earlyConsumerGroupIsListed(t, c, 2) }) // a subtest, to stop its member
@@ -59,12 +59,12 @@ func stalledGroupIsReported(t *testing.T, c *cluster.Cluster) {
 	harness.Produce(t, c, topic, 3)
 	first := kadm.Offsets{}
 	first.AddOffset(topic, 0, 1, -1)
-	if err := commitOffsets(t.Context(), kadm.NewClient(harness.NewClient(t, c)), group, first); err != nil {
+	if err := harness.CommitOffsets(t.Context(), kadm.NewClient(harness.NewClient(t, c)), group, first); err != nil {
 		t.Fatal(err)
 	}
-	startReader(t, c, group, topic, kgo.DisableAutoCommit())
-	w := startWatch(t, c, inspect.Watched{GroupNames: []string{group}, StallAfter: 3 * time.Second})
-	e := w.await(t, "the group stalls", func(e watch.Event) bool { return e.Lag != nil && e.Lag.Stalled })
+	harness.StartReader(t, c, group, topic, kgo.DisableAutoCommit())
+	w := harness.StartWatch(t, c, inspect.Watched{GroupNames: []string{group}, StallAfter: 3 * time.Second})
+	e := w.Await(t, "the group stalls", func(e watch.Event) bool { return e.Lag != nil && e.Lag.Stalled })
 	if e.Lag.Group != group || e.Lag.Committed != 1 || e.Lag.Lag != 2 {
 		t.Errorf("got %+v, want offset 1 committed and a lag of 2", e.Lag)
 	}
@@ -91,7 +91,7 @@ func uncleanElectionsAreAsPredicted(t *testing.T, c *cluster.Cluster, unclean bo
 	const leader, follower = 1, 2
 	client := harness.NewClient(t, c, kgo.DialTimeout(2*time.Second))
 	in, admin := inspect.New(client), kadm.NewClient(client)
-	topic := newPlacedTopic(t, c, [][]int32{{leader, follower}})
+	topic := harness.NewPlacedTopic(t, c, [][]int32{{leader, follower}})
 	allowed := []kadm.AlterConfig{{Name: "unclean.leader.election.enable", Value: new("true")}, {Name: "min.insync.replicas", Value: new("1")}}
 	altered, err := admin.AlterTopicConfigs(t.Context(), allowed, topic)
 	if err != nil || len(altered) != 1 || altered[0].Err != nil {
@@ -113,20 +113,20 @@ func uncleanElectionsAreAsPredicted(t *testing.T, c *cluster.Cluster, unclean bo
 		t.Errorf("got the prediction %+v, want the follower elected: %t", after, unclean)
 	}
 
-	w := startWatch(t, c, inspect.Watched{Elections: true, Topics: []string{topic}})
-	w.await(t, "the snapshot has the partition", func(e watch.Event) bool { return e.Snapshot != nil && len(e.Snapshot.Partitions) == 1 })
+	w := harness.StartWatch(t, c, inspect.Watched{Elections: true, Topics: []string{topic}})
+	w.Await(t, "the snapshot has the partition", func(e watch.Event) bool { return e.Snapshot != nil && len(e.Snapshot.Partitions) == 1 })
 	if err := c.Kill(t.Context(), follower); err != nil {
 		t.Fatal(err)
 	}
-	w.await(t, "the follower leaves the ISR", func(e watch.Event) bool { return e.ISR != nil && slices.Equal(e.ISR.ISR, []int32{leader}) })
-	if elections := w.all(func(e watch.Event) bool { return e.Leader != nil }); len(elections) > 0 {
+	w.Await(t, "the follower leaves the ISR", func(e watch.Event) bool { return e.ISR != nil && slices.Equal(e.ISR.ISR, []int32{leader}) })
+	if elections := w.All(func(e watch.Event) bool { return e.Leader != nil }); len(elections) > 0 {
 		t.Errorf("got the election %+v, want none", elections[0].Leader)
 	}
 	harness.Produce(t, c, topic, 1)
 	if err := errors.Join(c.Kill(t.Context(), leader), c.Restart(t.Context(), follower)); err != nil {
 		t.Fatal(err)
 	}
-	leadersOf(t, in, topic, func(rows []inspect.Partition) bool {
+	harness.LeadersOf(t, in, topic, func(rows []inspect.Partition) bool {
 		if unclean {
 			return len(rows) == 1 && rows[0].Leader != nil && *rows[0].Leader == follower
 		}

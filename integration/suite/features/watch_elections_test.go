@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"context"
@@ -17,17 +17,6 @@ import (
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
-
-// leaderChangeOf matches the event in which a partition gets the given leader, or none if to is
-// nil.
-func leaderChangeOf(topic string, partition int32, to *int32) func(watch.Event) bool {
-	return func(e watch.Event) bool {
-		if e.Leader == nil || e.Leader.Topic != topic || e.Leader.Partition != partition {
-			return false
-		}
-		return to == nil && e.Leader.To == nil || to != nil && e.Leader.To != nil && *to == *e.Leader.To
-	}
-}
 
 func newControllersClient(t *testing.T, c *cluster.Cluster) *kgo.Client {
 	t.Helper()
@@ -77,7 +66,7 @@ func TestWatchReportsElectionsWithTheirCauses(t *testing.T) {
 	c := cluster.Start(t, cluster.WithNodes(5), cluster.WithControllersPublished(), cluster.WithProperty("auto.leader.rebalance.enable", "false"))
 	client := harness.NewClient(t, c)
 	admin := kadm.NewClient(client)
-	controller := controllerOf(t, inspect.New(client), func(inspect.Controller) bool { return true }, harness.Patience)
+	controller := harness.ControllerOf(t, inspect.New(client), func(inspect.Controller) bool { return true }, harness.Patience)
 	// All nodes except the controller.
 	var nodes []int32
 	for _, id := range c.NodeIDs() {
@@ -86,8 +75,8 @@ func TestWatchReportsElectionsWithTheirCauses(t *testing.T) {
 		}
 	}
 	a, b, other, last := nodes[0], nodes[1], nodes[2], nodes[3]
-	topic := newPlacedTopic(t, c, [][]int32{{a, b, other}, {b, other, a}, {other, a, b}})
-	lossy := newPlacedTopic(t, c, [][]int32{{a, last}})
+	topic := harness.NewPlacedTopic(t, c, [][]int32{{a, b, other}, {b, other, a}, {other, a, b}})
+	lossy := harness.NewPlacedTopic(t, c, [][]int32{{a, last}})
 	if _, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "min.insync.replicas", Value: kmsg.StringPtr("1")}}, lossy); err != nil {
 		t.Fatal(err)
 	}
@@ -98,11 +87,11 @@ func TestWatchReportsElectionsWithTheirCauses(t *testing.T) {
 		found, err := inspect.New(client, inspect.CreateInternalTopics()).Coordinators(t.Context(), group)
 		return err == nil && len(found.Data) == 1 && found.Data[0].Leader != nil && *found.Data[0].Leader == a, fmt.Sprint(found.Err())
 	})
-	startReader(t, c, group, topic)
-	w := startWatch(t, c, inspect.Watched{})
-	w.await(t, "the snapshot has the brokers", func(e watch.Event) bool { return e.Snapshot != nil && len(e.Snapshot.Brokers) == 5 })
-	w.await(t, "the snapshot has the controller", func(e watch.Event) bool { return e.Snapshot != nil && e.Snapshot.Controller != nil })
-	w.await(t, "the group is reported", func(e watch.Event) bool {
+	harness.StartReader(t, c, group, topic)
+	w := harness.StartWatch(t, c, inspect.Watched{})
+	w.Await(t, "the snapshot has the brokers", func(e watch.Event) bool { return e.Snapshot != nil && len(e.Snapshot.Brokers) == 5 })
+	w.Await(t, "the snapshot has the controller", func(e watch.Event) bool { return e.Snapshot != nil && e.Snapshot.Controller != nil })
+	w.Await(t, "the group is reported", func(e watch.Event) bool {
 		known := e.Group != nil && e.Group.Group == group
 		return known || e.Snapshot != nil && slices.ContainsFunc(e.Snapshot.Groups, func(g watch.Group) bool { return g.Group == group })
 	})
@@ -110,30 +99,30 @@ func TestWatchReportsElectionsWithTheirCauses(t *testing.T) {
 	guests := newGuests(t, c, w, group, topic)
 
 	// A broker is killed, restarts, and gets its partitions back.
-	restart := kill(t, c, a)
-	e := w.await(t, "another broker replaces the killed leader", leaderChangeOf(topic, 0, &b))
+	restart := harness.Kill(t, c, a)
+	e := w.Await(t, "another broker replaces the killed leader", harness.LeaderChangeOf(topic, 0, &b))
 	if e.Leader.Cause != watch.CauseBrokerGone || e.Leader.Unseen != 0 || *e.Leader.ToEpoch != *e.Leader.FromEpoch+1 {
 		t.Errorf("got %+v, want the cause broker gone and the next epoch", e.Leader)
 	}
 	observed.checkLatency(t, e, "%d leads %s-0", b, topic)
-	e = w.await(t, "the broker is gone", func(e watch.Event) bool { return e.Broker != nil && e.Broker.Node == a && !e.Broker.Up })
+	e = w.Await(t, "the broker is gone", func(e watch.Event) bool { return e.Broker != nil && e.Broker.Node == a && !e.Broker.Up })
 	observed.checkLatency(t, e, "broker %d is up: false", a)
-	moved := w.await(t, "the coordinator moved", func(e watch.Event) bool {
+	moved := w.Await(t, "the coordinator moved", func(e watch.Event) bool {
 		return e.Coordinator != nil && e.Coordinator.Group == group && e.Coordinator.From != nil && *e.Coordinator.From == a
 	})
 	if moved.Coordinator.Cause != watch.CauseBrokerGone || moved.Coordinator.To == nil {
 		t.Errorf("got %+v, want a new coordinator with the cause broker gone", moved.Coordinator)
 	}
 	observed.checkLatency(t, moved, "%d leads __consumer_offsets-%d", *moved.Coordinator.To, moved.Coordinator.Partition)
-	e = w.await(t, "the broker left the ISR", func(e watch.Event) bool {
+	e = w.Await(t, "the broker left the ISR", func(e watch.Event) bool {
 		return e.ISR != nil && e.ISR.Topic == topic && e.ISR.Partition == 0 && slices.Contains(e.ISR.Left, a)
 	})
 	observed.checkLatency(t, e, "%d is in sync in %s-0: false", a, topic)
 	guests.joins()
 	restart()
-	e = w.await(t, "the broker is back", func(e watch.Event) bool { return e.Broker != nil && e.Broker.Node == a && e.Broker.Up })
+	e = w.Await(t, "the broker is back", func(e watch.Event) bool { return e.Broker != nil && e.Broker.Node == a && e.Broker.Up })
 	observed.checkLatency(t, e, "broker %d is up: true", a)
-	e = w.await(t, "the broker rejoined the ISR", func(e watch.Event) bool {
+	e = w.Await(t, "the broker rejoined the ISR", func(e watch.Event) bool {
 		return e.ISR != nil && e.ISR.Topic == topic && e.ISR.Partition == 0 && slices.Contains(e.ISR.Joined, a)
 	})
 	observed.checkLatency(t, e, "%d is in sync in %s-0: true", a, topic)
@@ -143,7 +132,7 @@ func TestWatchReportsElectionsWithTheirCauses(t *testing.T) {
 	if _, err := admin.ElectLeaders(t.Context(), kadm.ElectPreferredReplica, requested); err != nil {
 		t.Fatal(err)
 	}
-	e = w.await(t, "the first replica leads again", leaderChangeOf(topic, 0, &a))
+	e = w.Await(t, "the first replica leads again", harness.LeaderChangeOf(topic, 0, &a))
 	if e.Leader.Cause != watch.CausePreferred {
 		t.Errorf("got %+v, want the cause preferred", e.Leader)
 	}
@@ -155,7 +144,7 @@ func TestWatchReportsElectionsWithTheirCauses(t *testing.T) {
 	if _, err := admin.AlterPartitionAssignments(t.Context(), moves); err != nil {
 		t.Fatal(err)
 	}
-	e = w.await(t, "the reassigned partition has another leader", func(e watch.Event) bool {
+	e = w.Await(t, "the reassigned partition has another leader", func(e watch.Event) bool {
 		return e.Leader != nil && e.Leader.Topic == topic && e.Leader.Partition == 2
 	})
 	if e.Leader.Cause != watch.CauseReassignment {
@@ -164,19 +153,19 @@ func TestWatchReportsElectionsWithTheirCauses(t *testing.T) {
 	observed.checkLatency(t, e, "%d leads %s-2", *e.Leader.To, topic)
 
 	// A partition loses its last in-sync replica, and an unclean election follows.
-	restartLast := kill(t, c, last)
-	w.await(t, "one replica is left in the ISR", func(e watch.Event) bool {
+	restartLast := harness.Kill(t, c, last)
+	w.Await(t, "one replica is left in the ISR", func(e watch.Event) bool {
 		return e.ISR != nil && e.ISR.Topic == lossy && slices.Equal(e.ISR.ISR, []int32{a}) && slices.Contains(e.ISR.Left, last)
 	})
 	if err := harness.NewClient(t, c).ProduceSync(t.Context(), &kgo.Record{Topic: lossy, Value: []byte("lost")}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
 	guests.joins() // with a second broker down, the group's offsets partition may be under min ISR
-	restartA := kill(t, c, a)
-	e = w.await(t, "the partition has no leader", leaderChangeOf(lossy, 0, nil))
+	restartA := harness.Kill(t, c, a)
+	e = w.Await(t, "the partition has no leader", harness.LeaderChangeOf(lossy, 0, nil))
 	observed.checkLatency(t, e, "-1 leads %s-0", lossy)
 	restartLast()
-	w.await(t, "the out-of-sync broker is up again", func(e watch.Event) bool { return e.Broker != nil && e.Broker.Node == last && e.Broker.Up })
+	w.Await(t, "the out-of-sync broker is up again", func(e watch.Event) bool { return e.Broker != nil && e.Broker.Node == last && e.Broker.Up })
 	requested = kadm.TopicsSet{}
 	requested.Add(lossy, 0)
 	harness.Eventually(t, "an unclean election succeeds", func() (bool, string) {
@@ -186,8 +175,8 @@ func TestWatchReportsElectionsWithTheirCauses(t *testing.T) {
 		}
 		return results[lossy][0].Err == nil, fmt.Sprint(results[lossy][0].Err)
 	})
-	e = w.await(t, "the out-of-sync replica leads", func(e watch.Event) bool {
-		return leaderChangeOf(lossy, 0, &last)(e) && e.Leader.From == nil
+	e = w.Await(t, "the out-of-sync replica leads", func(e watch.Event) bool {
+		return harness.LeaderChangeOf(lossy, 0, &last)(e) && e.Leader.From == nil
 	})
 	if e.Leader.Cause != watch.CauseUnclean {
 		t.Errorf("got %+v, want the cause unclean", e.Leader)
@@ -198,16 +187,16 @@ func TestWatchReportsElectionsWithTheirCauses(t *testing.T) {
 
 	// The controller is killed. A watch on the controller listeners hears from the successor
 	// directly. Look the controller up again, because it may have changed on a busy machine.
-	controller = controllerOf(t, inspect.New(client), func(inspect.Controller) bool { return true }, harness.Patience)
-	direct := startWatch(t, c, inspect.Watched{Elections: true, Topics: []string{topic}, Controllers: newControllersClient(t, c)})
-	direct.await(t, "the snapshot has the controller", func(e watch.Event) bool { return e.Snapshot != nil && e.Snapshot.Controller != nil })
+	controller = harness.ControllerOf(t, inspect.New(client), func(inspect.Controller) bool { return true }, harness.Patience)
+	direct := harness.StartWatch(t, c, inspect.Watched{Elections: true, Topics: []string{topic}, Controllers: newControllersClient(t, c)})
+	direct.Await(t, "the snapshot has the controller", func(e watch.Event) bool { return e.Snapshot != nil && e.Snapshot.Controller != nil })
 	later := func(e watch.Event) bool {
 		return e.Controller != nil && e.Controller.To != nil && e.Controller.ToEpoch != nil && *e.Controller.ToEpoch > *controller.Epoch
 	}
 	shown := showsController(t, c, *controller.Epoch)
-	restartController := kill(t, c, *controller.Node)
+	restartController := harness.Kill(t, c, *controller.Node)
 	killed := time.Now()
-	e = direct.await(t, "the controllers report a new controller", later)
+	e = direct.Await(t, "the controllers report a new controller", later)
 	select {
 	case at := <-shown:
 		checkLatency(t, observed.delays, e, "the controller, from controllers", at)
@@ -215,7 +204,7 @@ func TestWatchReportsElectionsWithTheirCauses(t *testing.T) {
 		t.Error("no node reported that it is the new controller")
 	}
 	t.Logf("controller failover, from the controllers: reported %v after the kill", e.At.Sub(killed).Round(time.Millisecond))
-	e = w.await(t, "the brokers report a new controller", later)
+	e = w.Await(t, "the brokers report a new controller", later)
 	t.Logf("controller failover: reported %v after the kill", e.At.Sub(killed).Round(time.Millisecond))
 	guests.joins()
 	restartController()
@@ -224,7 +213,7 @@ func TestWatchReportsElectionsWithTheirCauses(t *testing.T) {
 
 	// No election is reported twice: each has its own leader epoch.
 	reported := map[string]bool{}
-	for _, e := range w.all(func(e watch.Event) bool { return e.Leader != nil }) {
+	for _, e := range w.All(func(e watch.Event) bool { return e.Leader != nil }) {
 		key := fmt.Sprintf("%s-%d at %d", e.Leader.Topic, e.Leader.Partition, *e.Leader.ToEpoch)
 		if reported[key] {
 			t.Errorf("%s was reported twice", key)
@@ -237,34 +226,35 @@ func TestWatchReportsElectionsWithTheirCauses(t *testing.T) {
 type guests struct {
 	t            *testing.T
 	c            *cluster.Cluster
-	w            *watchedEvents
+	w            *harness.WatchedEvents
 	group, topic string
 	n            int
-	guest        *reader
+	guest        *harness.Reader
 }
 
-func newGuests(t *testing.T, c *cluster.Cluster, w *watchedEvents, group, topic string) *guests {
+func newGuests(t *testing.T, c *cluster.Cluster, w *harness.WatchedEvents, group, topic string) *guests {
 	return &guests{t: t, c: c, w: w, group: group, topic: topic}
 }
 
 func (g *guests) joins() {
 	g.t.Helper()
 	g.n++
-	g.guest = startReader(g.t, g.c, g.group, g.topic, kgo.ClientID(g.name()))
-	g.w.await(g.t, g.name()+" joined", func(e watch.Event) bool {
+	g.guest = harness.StartReader(g.t, g.c, g.group, g.topic, kgo.ClientID(g.name()))
+	g.w.Await(g.t, g.name()+" joined", func(e watch.Event) bool {
 		return e.Generation != nil && e.Generation.Group == g.group && slices.ContainsFunc(e.Generation.Joined, g.is)
 	})
 }
 
 func (g *guests) leaves() {
 	g.t.Helper()
-	g.guest.leave()
-	g.w.await(g.t, g.name()+" left", func(e watch.Event) bool {
+	g.guest.Leave()
+	g.w.Await(g.t, g.name()+" left", func(e watch.Event) bool {
 		return e.Generation != nil && e.Generation.Group == g.group && slices.ContainsFunc(e.Generation.Left, g.is)
 	})
 }
 
-func (g *guests) name() string              { return fmt.Sprintf("guest-%d", g.n) }
+func (g *guests) name() string { return fmt.Sprintf("guest-%d", g.n) }
+
 func (g *guests) is(m watch.MemberRef) bool { return m.ClientID == g.name() }
 
 // check replays the group's events from its snapshot. No member joins or leaves twice, no
@@ -274,7 +264,7 @@ func (g *guests) check() {
 	members := map[string]bool{}
 	var last *int32
 	logged, polled := 0, 0
-	for _, e := range g.w.all(func(watch.Event) bool { return true }) {
+	for _, e := range g.w.All(func(watch.Event) bool { return true }) {
 		switch {
 		case e.Snapshot != nil:
 			for _, of := range e.Snapshot.Groups {

@@ -1,4 +1,4 @@
-package integration
+package features
 
 import (
 	"testing"
@@ -21,31 +21,31 @@ func TestWatchReportsStallAndRecovery(t *testing.T) {
 	admin := kadm.NewClient(harness.NewClient(t, c))
 	none := kadm.Offsets{}
 	none.AddOffset(topic, 0, 0, -1)
-	if err := commitOffsets(t.Context(), admin, group, none); err != nil {
+	if err := harness.CommitOffsets(t.Context(), admin, group, none); err != nil {
 		t.Fatal(err)
 	}
 	if err := harness.NewClient(t, c).ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: []byte("left")}, &kgo.Record{Topic: topic, Value: []byte("lying")}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
-	lazy := startReader(t, c, group, topic, kgo.ClientID("lazy"), kgo.DisableAutoCommit())
-	harness.Eventually(t, "the member has read all records", func() (bool, string) { return lazy.count() == 2, "" })
+	lazy := harness.StartReader(t, c, group, topic, kgo.ClientID("lazy"), kgo.DisableAutoCommit())
+	harness.Eventually(t, "the member has read all records", func() (bool, string) { return lazy.Count() == 2, "" })
 
-	w := startWatch(t, c, inspect.Watched{GroupNames: []string{group}, StallAfter: 5 * time.Second})
+	w := harness.StartWatch(t, c, inspect.Watched{GroupNames: []string{group}, StallAfter: 5 * time.Second})
 	stalled := func(is bool) func(watch.Event) bool {
 		return func(e watch.Event) bool { return e.Lag != nil && e.Lag.Stalled == is }
 	}
-	e := w.await(t, "the partition stalls", stalled(true)).Lag
+	e := w.Await(t, "the partition stalls", stalled(true)).Lag
 	if e.Group != group || e.Topic != topic || e.Partition != 0 || e.Committed != 0 || e.End != 2 || e.Lag != 2 || e.For.Duration() < 5*time.Second || e.Owner == nil || e.Owner.ClientID != "lazy" {
 		t.Errorf("got %+v, want a stall of at least 5s with lag 2, owned by lazy", e)
 	}
-	if err := lazy.client.CommitUncommittedOffsets(t.Context()); err != nil {
+	if err := lazy.Client.CommitUncommittedOffsets(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	e = w.await(t, "the partition recovers", stalled(false)).Lag
+	e = w.Await(t, "the partition recovers", stalled(false)).Lag
 	if e.Committed != 2 || e.Lag != 0 || e.For.Duration() < 5*time.Second || e.Owner == nil || e.Owner.ClientID != "lazy" {
 		t.Errorf("got %+v, want a recovery after at least 5s with lag 0, owned by lazy", e)
 	}
-	if n := len(w.all(func(e watch.Event) bool { return e.Lag != nil })); n != 2 {
+	if n := len(w.All(func(e watch.Event) bool { return e.Lag != nil })); n != 2 {
 		t.Errorf("got %d lag events, want 2", n)
 	}
 }

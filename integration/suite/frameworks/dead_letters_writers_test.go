@@ -1,4 +1,4 @@
-package integration
+package frameworks
 
 import (
 	"cmp"
@@ -133,7 +133,7 @@ func saveHeaders(t *testing.T, name, prefix string, letters []deadletters.Record
 		}
 		blocks = append(blocks, block.String())
 	}
-	if err := os.WriteFile("../inspect/deadletters/testdata/"+name+".txt", []byte(strings.Join(blocks, "\n")), 0o644); err != nil {
+	if err := os.WriteFile("../../../inspect/deadletters/testdata/"+name+".txt", []byte(strings.Join(blocks, "\n")), 0o644); err != nil {
 		t.Fatal(err)
 	}
 }

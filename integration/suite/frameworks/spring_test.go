@@ -1,4 +1,4 @@
-package integration
+package frameworks
 
 import (
 	"context"
@@ -47,8 +47,8 @@ func TestTakeOverFromSpringKafka(t *testing.T) {
 	spring("running", [3]int64{3, 3, 3}, "finished 1", "bad", "finished 2")
 	spring("paused", [3]int64{4, 4, 3}, "waiting")
 
-	b := newRecordLog()
-	r := startRunner(t, c, group, topic, b, func(cfg *member.Config) {
+	b := harness.NewRecordLog()
+	r := harness.StartRunner(t, c, group, topic, b, func(cfg *member.Config) {
 		cfg.RetryDelays, cfg.RetrySuffix, cfg.ReplayTopic = []time.Duration{time.Second, 2 * time.Second}, "-retry", replay
 	})
 	expect := func(offsets int64, want map[string]int) {
@@ -57,7 +57,7 @@ func TestTakeOverFromSpringKafka(t *testing.T) {
 			sum := harness.CommittedSum(t, c, group)
 			return sum == offsets, fmt.Sprint(sum)
 		})
-		if got := b.counts(); !maps.Equal(got, want) {
+		if got := b.Counts(); !maps.Equal(got, want) {
 			t.Errorf("the member handled %v, want %v", got, want)
 		}
 	}
@@ -72,7 +72,7 @@ func TestTakeOverFromSpringKafka(t *testing.T) {
 		t.Fatalf("the replay is %+v with errors %v and %v, want 1 record sent", plan.Data, plan.Errors, err)
 	}
 	expect(3*4+1, map[string]int{"waiting": 1, "bad": 1})
-	r.close(t)
+	r.MustClose(t)
 }
 
 // buildJavaApp builds the Maven project in a directory.
@@ -86,7 +86,7 @@ func buildJavaApp(t *testing.T, project string) {
 // startJavaApp starts a class of a project from buildJavaApp. stop closes its stdin and waits for it.
 func startJavaApp(t *testing.T, project, class string, properties ...string) (stop func()) {
 	t.Helper()
-	output := "../.cache/" + project + "/"
+	output := "../../../.cache/" + project + "/"
 	command := exec.Command("java", append(properties, "-Xmx300m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", output+"classes:"+output+"libs/*", class)...)
 	var out strings.Builder
 	command.Stdout, command.Stderr = &out, &out
@@ -97,7 +97,7 @@ func startJavaApp(t *testing.T, project, class string, properties ...string) (st
 	return func() {
 		app.Stop(harness.Patience)
 		if err := app.Wait(); err != nil || t.Failed() {
-			t.Errorf("%s exited with error %v:\n%s", class, err, lastLines(out.String(), 30))
+			t.Errorf("%s exited with error %v:\n%s", class, err, harness.LastLines(out.String(), 30))
 		}
 	}
 }

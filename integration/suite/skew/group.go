@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/groupkit/groupkit/integration/internal/ledger"
+	"github.com/groupkit/groupkit/integration/suite/internal/ledger"
 	"github.com/groupkit/groupkit/internal/xtime"
 )
 

@@ -27,7 +27,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/integration/cluster"
-	"github.com/groupkit/groupkit/integration/internal/peers"
+	"github.com/groupkit/groupkit/integration/suite/internal/peers"
 )
 
 // A plan says what to measure.

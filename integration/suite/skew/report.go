@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/groupkit/groupkit/integration/internal/ledger"
+	"github.com/groupkit/groupkit/integration/suite/internal/ledger"
 )
 
 const (

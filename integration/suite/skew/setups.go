@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/assign"
-	"github.com/groupkit/groupkit/integration/internal/peers"
 	"github.com/groupkit/groupkit/integration/internal/subprocess"
+	"github.com/groupkit/groupkit/integration/suite/internal/peers"
 	"github.com/groupkit/groupkit/member"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/groupkit/groupkit/integration/internal/ledger"
+	"github.com/groupkit/groupkit/integration/suite/internal/ledger"
 )
 
 func TestLoadsHaveTheStatedUtilizationAndNoOversizedPartition(t *testing.T) {

@@ -1,4 +1,4 @@
-package integration
+package stores
 
 import (
 	"fmt"
@@ -23,7 +23,7 @@ func TestShardedExampleServesThroughARollingDeploy(t *testing.T) {
 	const partitions = 6
 	c := cluster.Shared(t)
 	binary := filepath.Join(t.TempDir(), "sharded")
-	if out, err := exec.Command("go", "build", "-C", "..", "-buildvcs=false", "-o", binary, "./examples/sharded").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-C", "../../..", "-buildvcs=false", "-o", binary, "./examples/sharded").CombinedOutput(); err != nil {
 		t.Fatalf("building the example: %v: %s", err, out)
 	}
 	topic := harness.NewTopic(t, c, partitions)

@@ -1,4 +1,4 @@
-package integration
+package stores
 
 import (
 	"bytes"

@@ -1,4 +1,4 @@
-package integration
+package stores
 
 import (
 	"context"
@@ -144,7 +144,7 @@ func TestStatefulExampleKeepsExactCounts(t *testing.T) {
 func buildCounter(t *testing.T, flags ...string) (binary string) {
 	t.Helper()
 	binary = filepath.Join(t.TempDir(), "stateful")
-	args := slices.Concat([]string{"build", "-C", "../examples/stateful", "-buildvcs=false", "-o", binary}, flags, []string{"."})
+	args := slices.Concat([]string{"build", "-C", "../../../examples/stateful", "-buildvcs=false", "-o", binary}, flags, []string{"."})
 	if out, err := exec.Command("go", args...).CombinedOutput(); err != nil {
 		t.Fatalf("build the example: %v: %s", err, out)
 	}
@@ -156,7 +156,7 @@ const missingColumn = "not_migrated"
 // brokenRelease returns a build overlay with which the example's open function reads a column that does not exist.
 func brokenRelease(t *testing.T) (overlay string) {
 	t.Helper()
-	original, err := filepath.Abs("../examples/stateful/counter.go")
+	original, err := filepath.Abs("../../../examples/stateful/counter.go")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package integration
+package zookeeper
 
 import (
 	"bufio"
@@ -23,7 +23,7 @@ import (
 
 // migrating observes a migrating cluster through ZooKeeper and through its brokers.
 type migrating struct {
-	groupctl
+	harness.Groupctl
 	kraft int32 // the KRaft controller
 }
 
@@ -33,9 +33,9 @@ func (m migrating) zooKeeper(t *testing.T, stage string, wanted func(inspect.Con
 	var seen inspect.Controller
 	harness.Eventually(t, stage, func() (bool, string) {
 		// During an election there is no controller, and the exit code is not 0.
-		out, _ := exec.CommandContext(t.Context(), m.path, "-o", "json", "cluster", "controller", "--zookeeper", m.c.ZooKeeper()).Output()
+		out, _ := exec.CommandContext(t.Context(), m.Path, "-o", "json", "cluster", "controller", "--zookeeper", m.Cluster.ZooKeeper()).Output()
 		seen = inspect.Controller{}
-		a := envelope{}
+		a := harness.Envelope{}
 		err := json.Unmarshal(out, &a)
 		if err == nil {
 			err = json.Unmarshal(a.Data, &seen)
@@ -50,7 +50,7 @@ func (m migrating) zooKeeper(t *testing.T, stage string, wanted func(inspect.Con
 		return seen.Node != nil && wanted(seen), string(a.Data)
 	})
 	harness.Eventually(t, stage+", as a table", func() (bool, string) {
-		table, err := exec.CommandContext(t.Context(), m.path, "cluster", "controller", "--zookeeper", m.c.ZooKeeper()).CombinedOutput()
+		table, err := exec.CommandContext(t.Context(), m.Path, "cluster", "controller", "--zookeeper", m.Cluster.ZooKeeper()).CombinedOutput()
 		if err == nil {
 			t.Logf("%s:\n%s", stage, table)
 		}
@@ -65,32 +65,32 @@ func (m migrating) checkBrokers(t *testing.T, stage, source string) {
 	t.Helper()
 	switch source {
 	case "":
-		if a := m.run(t, 1, nil, "cluster", "controller"); a.Errors[0].Code != inspect.CodeUnsupported {
+		if a := m.Run(t, 1, nil, "cluster", "controller"); a.Errors[0].Code != inspect.CodeUnsupported {
 			t.Errorf("%s: got %v, want the error unsupported", stage, a.Errors)
 		}
 	case "Metadata":
 		var c inspect.Controller
-		m.run(t, 0, &c, "cluster", "controller")
+		m.Run(t, 0, &c, "cluster", "controller")
 		if c.Node == nil || *c.Source != source {
 			t.Errorf("%s: got %+v, want a controller from Metadata", stage, c)
 		}
 	default:
 		harness.Eventually(t, stage+", the brokers report the controller", func() (bool, string) {
 			var c inspect.Controller
-			_, err := m.tryJSON(t, 0, &c, "cluster", "controller")
+			_, err := m.TryJSON(t, 0, &c, "cluster", "controller")
 			return err == nil && *c.Mode == inspect.ModeKRaft && c.Node != nil && *c.Node == m.kraft && len(c.Voters) == 1 && c.ZooKeeper == nil, fmt.Sprintf("%v: %+v", err, c)
 		})
 	}
 	harness.Eventually(t, stage+", groups have coordinators", func() (bool, string) {
 		var coordinators []inspect.Coordinator
-		_, err := m.tryJSON(t, 0, &coordinators, "group", "coordinator", "no such group", "日本")
+		_, err := m.TryJSON(t, 0, &coordinators, "group", "coordinator", "no such group", "日本")
 		disagrees := func(row inspect.Coordinator) bool { return row.Agrees == nil || !*row.Agrees }
 		return err == nil && !slices.ContainsFunc(coordinators, disagrees), fmt.Sprintf("%v: %+v", err, coordinators)
 	})
 	// The client may pick a broker in either mode.
 	harness.Eventually(t, stage+", the broker list is complete", func() (bool, string) {
 		for range 8 {
-			client, err := kgo.NewClient(kgo.SeedBrokers(m.c.Seeds()...))
+			client, err := kgo.NewClient(kgo.SeedBrokers(m.Cluster.Seeds()...))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -108,13 +108,13 @@ func TestAClusterMigratesFromZooKeeperToKRaft(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.WithZooKeeper(), cluster.WithNodes(2))
-	m := migrating{groupctl: buildGroupctl(t, c)}
+	m := migrating{Groupctl: harness.BuildGroupctl(t, c)}
 	stage := func(s string) func(inspect.Controller) bool {
 		return func(c inspect.Controller) bool {
 			return c.ZooKeeper.Migration != nil && c.ZooKeeper.Migration.Stage == s
 		}
 	}
-	printed := followZooKeeper(t, m.groupctl)
+	printed := followZooKeeper(t, m.Groupctl)
 
 	before := m.zooKeeper(t, "before", func(inspect.Controller) bool { return true })
 	if *before.Mode != inspect.ModeZooKeeper || before.ZooKeeper.Migration != nil {
@@ -166,7 +166,7 @@ func TestAClusterMigratesFromZooKeeperToKRaft(t *testing.T) {
 	// Brokers that are not controllers are observers.
 	harness.Eventually(t, "both brokers keep up with the controller", func() (bool, string) {
 		var q inspect.Controller
-		a, err := m.tryJSON(t, 0, &q, "cluster", "controller")
+		a, err := m.TryJSON(t, 0, &q, "cluster", "controller")
 		if err != nil {
 			return false, err.Error()
 		}
@@ -184,7 +184,7 @@ func TestAClusterMigratesFromZooKeeperToKRaft(t *testing.T) {
 	over := m.zooKeeper(t, "finalized", func(inspect.Controller) bool { return true })
 	harness.Eventually(t, "the quorum has advanced without ZooKeeper", func() (bool, string) {
 		var q inspect.Controller
-		a, err := m.tryJSON(t, 0, &q, "cluster", "controller")
+		a, err := m.TryJSON(t, 0, &q, "cluster", "controller")
 		if err != nil {
 			return false, err.Error() // the controller may still be restarting
 		}
@@ -208,7 +208,7 @@ func TestAClusterMigratesFromZooKeeperToKRaft(t *testing.T) {
 	if err := c.Kill(t.Context(), m.kraft); err != nil {
 		t.Fatal(err)
 	}
-	if a := m.run(t, 1, nil, "--timeout", "8s", "cluster", "controller"); a.Errors[0].Code != inspect.CodeTimeout || !strings.Contains(a.Errors[0].Message, "a majority of the voters is not up") {
+	if a := m.Run(t, 1, nil, "--timeout", "8s", "cluster", "controller"); a.Errors[0].Code != inspect.CodeTimeout || !strings.Contains(a.Errors[0].Message, "a majority of the voters is not up") {
 		t.Errorf("without a controller: got %v, want a timeout that mentions the missing majority", a.Errors)
 	}
 	if c := m.zooKeeper(t, "silent", stage(inspect.MigrationSilent)); *c.Node != m.kraft || *c.Mode != inspect.ModeKRaft {
@@ -217,10 +217,10 @@ func TestAClusterMigratesFromZooKeeperToKRaft(t *testing.T) {
 }
 
 // followZooKeeper starts a watch, and returns a function that stops it and returns its output.
-func followZooKeeper(t *testing.T, g groupctl) func() string {
+func followZooKeeper(t *testing.T, g harness.Groupctl) func() string {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
-	following := exec.CommandContext(ctx, g.path, "cluster", "controller", "--zookeeper", g.c.ZooKeeper(), "--watch")
+	following := exec.CommandContext(ctx, g.Path, "cluster", "controller", "--zookeeper", g.Cluster.ZooKeeper(), "--watch")
 	following.Cancel = func() error { return following.Process.Signal(os.Interrupt) }
 	following.WaitDelay = 10 * time.Second
 	var printed strings.Builder

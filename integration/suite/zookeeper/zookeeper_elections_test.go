@@ -1,4 +1,4 @@
-package integration
+package zookeeper
 
 import (
 	"bytes"
@@ -46,7 +46,7 @@ func predictWithZooKeeper(t *testing.T, c *cluster.Cluster, client *kgo.Client) 
 	admin := kadm.NewClient(client)
 	p := &zooKeeperPredictions{in: inspect.New(client)}
 	for _, placed := range orders {
-		p.safe, p.lossy = append(p.safe, newPlacedTopic(t, c, placed)), append(p.lossy, newPlacedTopic(t, c, placed))
+		p.safe, p.lossy = append(p.safe, harness.NewPlacedTopic(t, c, placed)), append(p.lossy, harness.NewPlacedTopic(t, c, placed))
 	}
 	harness.Eventually(t, "the brokers know the topics", func() (bool, string) {
 		altered, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "unclean.leader.election.enable", Value: new("true")}}, p.lossy...)
@@ -154,7 +154,7 @@ func sameReplicas(a, b []int32) bool {
 // electionsWithZooKeeper runs a preferred election, takes partitions offline, and runs an unclean
 // election.
 func (p *zooKeeperPredictions) electionsWithZooKeeper(t *testing.T, c *cluster.Cluster, killed int32) {
-	g := buildGroupctl(t, c)
+	g := harness.BuildGroupctl(t, c)
 	actor := act.New(harness.NewClient(t, c))
 	back := p.awaitPredicted(t, p.state, predict.Crash(killed), predict.Return(killed)).After
 
@@ -163,7 +163,7 @@ func (p *zooKeeperPredictions) electionsWithZooKeeper(t *testing.T, c *cluster.C
 		t.Fatalf("got %v, %+v; want at least 12 elections and 2 warnings", err, preview)
 	}
 	var shown []act.Election
-	if a := g.run(t, 0, &shown, "elect", "preferred"); len(shown) != len(preview.Data) || len(a.Warnings) != 2 {
+	if a := g.Run(t, 0, &shown, "elect", "preferred"); len(shown) != len(preview.Data) || len(a.Warnings) != 2 {
 		t.Errorf("groupctl shows %d elections, want %d and 2 warnings: %+v", len(shown), len(preview.Data), a)
 	}
 	held, err := actor.Elect(t.Context(), act.Preferred())
@@ -200,21 +200,21 @@ func (p *zooKeeperPredictions) electionsWithZooKeeper(t *testing.T, c *cluster.C
 		}
 	}
 	var rows []act.Election
-	if a := g.run(t, 5, &rows, "elect", "unclean", offline, dead); len(rows) != 2 || *rows[0].Predicted != first || rows[0].Result != predict.ElectionDone || rows[0].Reason != predict.RuleUnclean ||
+	if a := g.Run(t, 5, &rows, "elect", "unclean", offline, dead); len(rows) != 2 || *rows[0].Predicted != first || rows[0].Result != predict.ElectionDone || rows[0].Reason != predict.RuleUnclean ||
 		rows[1].Predicted != nil || rows[1].Result != predict.ElectionNobodyEligible || len(a.Errors) != 1 {
 		t.Errorf("got %+v, %+v; want one unclean election and one partition without an eligible replica", rows, a)
 	}
-	if out, err := g.try(t, "elect", "unclean", offline, "--execute"); exitOf(err) != 2 || !strings.Contains(out, "--records-may-be-lost") {
+	if out, err := g.Try(t, "elect", "unclean", offline, "--execute"); exitOf(err) != 2 || !strings.Contains(out, "--records-may-be-lost") {
 		t.Errorf("without consent: got %v, %s; want exit code 2 and the consent flag", err, out)
 	}
 	// The controller decides as predicted, and a rejected election changes nothing.
 	rows = nil
-	g.run(t, 5, &rows, "elect", "unclean", offline, dead, "--execute", "--records-may-be-lost")
+	g.Run(t, 5, &rows, "elect", "unclean", offline, dead, "--execute", "--records-may-be-lost")
 	if len(rows) != 2 || !rows[0].Done || *rows[0].To != first || rows[0].Result != predict.ElectionDone || !rows[1].Done || rows[1].To != nil || rows[1].Result != predict.ElectionNobodyEligible {
 		t.Errorf("got %+v, want the first partition elected and the second without an eligible replica", rows)
 	}
 	rows = nil
-	g.run(t, 5, &rows, "elect", "preferred", offline, "--execute")
+	g.Run(t, 5, &rows, "elect", "preferred", offline, "--execute")
 	if len(rows) != 1 || !rows[0].Done || *rows[0].To != first || rows[0].Result != predict.ElectionPreferredUnavailable {
 		t.Errorf("got %+v, want the preferred replica unavailable", rows)
 	}
@@ -241,36 +241,36 @@ func exitOf(err error) int {
 // commandsWithZooKeeper runs groupctl's commands. Data that these brokers lack causes an explicit
 // error, and the rest is complete.
 func commandsWithZooKeeper(t *testing.T, c *cluster.Cluster) {
-	g := buildGroupctl(t, c)
+	g := harness.BuildGroupctl(t, c)
 	topic, group := harness.NewTopic(t, c, 2), harness.UniqueName(t, "group")
-	produceValues(t, c, topic, "value", 10)
-	startReader(t, c, group, topic)
+	harness.ProduceValues(t, c, topic, "value", 10)
+	harness.StartReader(t, c, group, topic)
 	harness.WaitStable(t, c, group, topic, 1, 2)
 
 	harness.Eventually(t, "the group is listed with its lag", func() (bool, string) {
 		var listed []inspect.Group
-		a := g.run(t, 0, &listed, "group", "list", "--lag")
+		a := g.Run(t, 0, &listed, "group", "list", "--lag")
 		return slices.ContainsFunc(listed, func(l inspect.Group) bool {
 			return l.Group == group && l.Type != nil && *l.Type == "classic" && l.State != nil && *l.State == "Stable" && l.Lag != nil && l.Lag.Records == 0
 		}), string(a.Data)
 	})
 	harness.Eventually(t, "the log has a generation", func() (bool, string) {
 		var history inspect.OffsetsHistory
-		a := g.run(t, 0, &history, "offsets", "dump", group)
+		a := g.Run(t, 0, &history, "offsets", "dump", group)
 		return len(a.Warnings) == 0 && slices.ContainsFunc(history.Entries, func(e inspect.LogEntry) bool { return e.Kind == inspect.LogGeneration }), string(a.Data)
 	})
 	for _, command := range [][]string{{"group", "describe", group}, {"group", "explain", group}, {"group", "coordinator", group}, {"cluster", "brokers"}} {
-		if a := g.run(t, 0, nil, command...); len(a.Errors)+len(a.Warnings) > 0 {
+		if a := g.Run(t, 0, nil, command...); len(a.Errors)+len(a.Warnings) > 0 {
 			t.Errorf("%q: got errors %v and warnings %v, want none", command, a.Errors, a.Warnings)
 		}
 	}
 
-	if a := g.run(t, 5, nil, "group", "coordinator", "--transactional-id", "writer"); len(a.Errors) != 1 || !strings.Contains(a.Errors[0].Message, "__transaction_state") {
+	if a := g.Run(t, 5, nil, "group", "coordinator", "--transactional-id", "writer"); len(a.Errors) != 1 || !strings.Contains(a.Errors[0].Message, "__transaction_state") {
 		t.Errorf("got %+v, want an error that names __transaction_state", a)
 	}
 	// Brokers learn of the new topic at different times.
 	harness.Eventually(t, "all brokers know the coordinator of a transactional id", func() (bool, string) {
-		out, err := g.try(t, "group", "coordinator", "--transactional-id", "--create-internal-topic", "writer")
+		out, err := g.Try(t, "group", "coordinator", "--transactional-id", "--create-internal-topic", "writer")
 		if err != nil {
 			return false, out
 		}
@@ -283,7 +283,7 @@ func commandsWithZooKeeper(t *testing.T, c *cluster.Cluster) {
 		}
 		return true, ""
 	})
-	if a := g.run(t, 5, nil, "group", "coordinator", "--share", group+":"+topic+":0"); len(a.Errors) == 0 || a.Errors[0].Code != inspect.CodeUnsupported {
+	if a := g.Run(t, 5, nil, "group", "coordinator", "--share", group+":"+topic+":0"); len(a.Errors) == 0 || a.Errors[0].Code != inspect.CodeUnsupported {
 		t.Errorf("share group before Kafka 4: got %+v, want the error unsupported", a)
 	}
 
@@ -292,21 +292,21 @@ func commandsWithZooKeeper(t *testing.T, c *cluster.Cluster) {
 		Offline    []predict.OfflinePartition
 		Controller predict.Controller
 	}
-	a := g.run(t, 5, &impact, "impact", "--brokers-down", "1")
+	a := g.Run(t, 5, &impact, "impact", "--brokers-down", "1")
 	q := impact.Controller.Quorum
 	if len(a.Errors) != 1 || a.Errors[0].Code != inspect.CodeUnsupported || !strings.Contains(a.Errors[0].Message, "ZooKeeper") || len(a.Warnings) != 1 || a.Warnings[0].Code != inspect.CodeUnsupported ||
 		impact.Controller.From != nil || impact.Controller.Candidates != nil || q.Voters != nil || q.Majority != nil || q.Kept != nil || len(impact.Partitions) == 0 {
 		t.Errorf("got %+v, %+v, %+v; want an unknown controller and an error that names ZooKeeper", a.Errors, a.Warnings, impact.Controller)
 	}
-	g.checkControllerUnknown(t)
+	checkControllerUnknown(t, g)
 }
 
 // checkControllerUnknown runs `watch elections` until it reports that the controller is unknown.
-func (g groupctl) checkControllerUnknown(t *testing.T) {
+func checkControllerUnknown(t *testing.T, g harness.Groupctl) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
-	watching := exec.CommandContext(ctx, g.path, "-b", strings.Join(g.c.Seeds(), ","), "-o", "jsonl", "watch", "elections")
+	watching := exec.CommandContext(ctx, g.Path, "-b", strings.Join(g.Cluster.Seeds(), ","), "-o", "jsonl", "watch", "elections")
 	out := subprocess.Output(t, watching)
 	lines := json.NewDecoder(out)
 	var printed bytes.Buffer

@@ -1,4 +1,4 @@
-package integration
+package zookeeper
 
 import (
 	"bufio"
@@ -91,15 +91,15 @@ func (s zooKeeperSecrets) readOverTLS(t *testing.T, c *cluster.Cluster) {
 		t.Logf("%s: %v", name, err)
 	}
 
-	g := buildGroupctl(t, c)
+	g := harness.BuildGroupctl(t, c)
 	command := []string{"cluster", "controller", "--zookeeper", c.ZooKeeperTLS(), "--tls", "--tls-ca", s.ca, "--tls-cert", s.own, "--tls-key", s.key}
-	out, err := exec.CommandContext(t.Context(), g.path, command...).CombinedOutput()
+	out, err := exec.CommandContext(t.Context(), g.Path, command...).CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "1,2,3") {
 		t.Errorf("got %v, %s; want the brokers 1,2,3", err, out)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
-	watching := exec.CommandContext(ctx, g.path, append(command, "--watch")...)
+	watching := exec.CommandContext(ctx, g.Path, append(command, "--watch")...)
 	watching.Cancel = func() error { return watching.Process.Signal(os.Interrupt) }
 	lines := subprocess.Output(t, watching)
 	if first := bufio.NewScanner(lines); !first.Scan() || !strings.Contains(first.Text(), "held by zookeeper") {
@@ -154,13 +154,13 @@ func (s zooKeeperSecrets) readWithDigest(t *testing.T, c *cluster.Cluster) {
 		}
 	}
 
-	g := buildGroupctl(t, c)
-	command := exec.CommandContext(t.Context(), g.path, "cluster", "controller", "--zookeeper", c.ZooKeeper()+connect, "--user", "ops")
+	g := harness.BuildGroupctl(t, c)
+	command := exec.CommandContext(t.Context(), g.Path, "cluster", "controller", "--zookeeper", c.ZooKeeper()+connect, "--user", "ops")
 	command.Env = append(os.Environ(), "GROUPCTL_PASSWORD=secret")
 	if out, err := command.CombinedOutput(); err != nil || !strings.Contains(string(out), "zookeeper") || !strings.Contains(string(out), "use --tls") {
 		t.Errorf("got %v, %s; want the controller and the advice to use --tls", err, out)
 	}
-	if out, err := exec.CommandContext(t.Context(), g.path, "cluster", "controller", "--zookeeper", c.ZooKeeper()+connect).CombinedOutput(); exitOf(err) != 1 || !strings.Contains(string(out), "READ") {
+	if out, err := exec.CommandContext(t.Context(), g.Path, "cluster", "controller", "--zookeeper", c.ZooKeeper()+connect).CombinedOutput(); exitOf(err) != 1 || !strings.Contains(string(out), "READ") {
 		t.Errorf("got %v, %s; want exit code 1 and the missing READ", err, out)
 	}
 }

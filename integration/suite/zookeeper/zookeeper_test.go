@@ -1,4 +1,4 @@
-package integration
+package zookeeper
 
 import (
 	"bufio"
@@ -40,8 +40,8 @@ func TestZooKeeper(t *testing.T) {
 		run  func(*testing.T, *cluster.Cluster)
 	}{
 		{"the brokers report everything except the controller and ELR", viewsWithZooKeeper},
-		{"groups have a leader, lag and history", groupViewsAreComplete},
-		{"a group is watched and explained", groupIsWatchedAndExplained},
+		{"groups have a leader, lag and history", harness.GroupViewsAreComplete},
+		{"a group is watched and explained", harness.GroupIsWatchedAndExplained},
 		{"groupctl shows the controller", groupctlWithZooKeeper},
 		{"the other commands report what is unsupported", commandsWithZooKeeper},
 		{"the controller is read over TLS", secrets.readOverTLS},
@@ -60,7 +60,7 @@ func TestZooKeeper(t *testing.T) {
 }
 
 func viewsWithZooKeeper(t *testing.T, c *cluster.Cluster) {
-	topic := newPlacedTopic(t, c, [][]int32{{1, 2, 3}, {2, 3, 1}})
+	topic := harness.NewPlacedTopic(t, c, [][]int32{{1, 2, 3}, {2, 3, 1}})
 	in := inspect.New(harness.NewClient(t, c))
 	controller, err := in.Controller(t.Context())
 	if err != nil || controller.Data.Node == nil || *controller.Data.Source != "Metadata" || controller.Err() != nil {
@@ -79,7 +79,7 @@ func viewsWithZooKeeper(t *testing.T, c *cluster.Cluster) {
 			t.Errorf("got %+v, want a healthy partition with racks and without ELR", p)
 		}
 	}
-	awaitBrokersDown(t, in)
+	harness.AwaitBrokersDown(t, in)
 	coordinators, err := in.Coordinators(t.Context(), "orders", "日本")
 	if err != nil || coordinators.Err() != nil || !*coordinators.Data[0].Agrees || !*coordinators.Data[1].Agrees {
 		t.Errorf("got %v, %+v; want two confirmed coordinators", err, coordinators)
@@ -102,8 +102,8 @@ func sameAsShell(t *testing.T, c *cluster.Cluster, on int32, controller inspect.
 }
 
 func groupctlWithZooKeeper(t *testing.T, c *cluster.Cluster) {
-	g := buildGroupctl(t, c)
-	out, err := exec.CommandContext(t.Context(), g.path, "-o", "json", "cluster", "controller", "--zookeeper", c.ZooKeeper()).Output()
+	g := harness.BuildGroupctl(t, c)
+	out, err := exec.CommandContext(t.Context(), g.Path, "-o", "json", "cluster", "controller", "--zookeeper", c.ZooKeeper()).Output()
 	var a struct {
 		Schema    string
 		ClusterID *string
@@ -116,12 +116,12 @@ func groupctlWithZooKeeper(t *testing.T, c *cluster.Cluster) {
 		t.Fatalf("got %v, %s; want a ZooKeeper controller and the brokers 1 to 3", err, out)
 	}
 	sameAsShell(t, c, 1, a.Data)
-	table, err := exec.CommandContext(t.Context(), g.path, "cluster", "controller", "--zookeeper", c.ZooKeeper()).CombinedOutput()
+	table, err := exec.CommandContext(t.Context(), g.Path, "cluster", "controller", "--zookeeper", c.ZooKeeper()).CombinedOutput()
 	if err != nil || !strings.Contains(string(table), "zookeeper") {
 		t.Errorf("got %v, %s; want a table with the mode zookeeper", err, table)
 	}
-	checkManual(t, "zookeeper", "cluster controller --zookeeper localhost:2181", string(table))
-	out, err = exec.CommandContext(t.Context(), g.path, "cluster", "controller", "--zookeeper", c.ZooKeeper()+"/elsewhere").CombinedOutput()
+	harness.CheckManual(t, "zookeeper", "cluster controller --zookeeper localhost:2181", string(table))
+	out, err = exec.CommandContext(t.Context(), g.Path, "cluster", "controller", "--zookeeper", c.ZooKeeper()+"/elsewhere").CombinedOutput()
 	if err == nil || !strings.Contains(string(out), "check the chroot") {
 		t.Errorf("got %v, %s; want the advice to check the chroot", err, out)
 	}
@@ -139,14 +139,14 @@ func zooKeeperControllerIsReplaced(t *testing.T, c *cluster.Cluster) int32 {
 	killed := *before.Node
 	survivors := slices.DeleteFunc(slices.Clone(before.ZooKeeper.Brokers), func(id int32) bool { return id == killed })
 	in := inspect.New(harness.NewClient(t, c))
-	topic, group := newPlacedTopic(t, c, [][]int32{append([]int32{killed}, survivors...)}), harness.GroupAt(t, c, killed)
-	watched := startWatch(t, c, inspect.Watched{Elections: true, Topics: []string{topic}})
+	topic, group := harness.NewPlacedTopic(t, c, [][]int32{append([]int32{killed}, survivors...)}), harness.GroupAt(t, c, killed)
+	watched := harness.StartWatch(t, c, inspect.Watched{Elections: true, Topics: []string{topic}})
 	// If the broker does not know the topic yet, it is reported after the snapshot.
-	watched.await(t, "the partition is reported", func(e watch.Event) bool {
+	watched.Await(t, "the partition is reported", func(e watch.Event) bool {
 		return e.Snapshot != nil && len(e.Snapshot.Partitions) > 0 || e.Topic != nil && len(e.Topic.Partitions) > 0
 	})
 
-	following := exec.CommandContext(ctx, buildGroupctl(t, c).path, "cluster", "controller", "--zookeeper", c.ZooKeeper(), "--watch")
+	following := exec.CommandContext(ctx, harness.BuildGroupctl(t, c).Path, "cluster", "controller", "--zookeeper", c.ZooKeeper(), "--watch")
 	followed := subprocess.Output(t, following)
 	lines := bufio.NewScanner(followed)
 	if !lines.Scan() {
@@ -161,14 +161,14 @@ func zooKeeperControllerIsReplaced(t *testing.T, c *cluster.Cluster) int32 {
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Logf("%s: %s -> %s, epoch %s, up %v, down %v", event.Kind, show(event.From), show(event.To), show(event.Controller.Epoch), event.Up, event.Down)
+		t.Logf("%s: %s -> %s, epoch %s, up %v, down %v", event.Kind, harness.Show(event.From), harness.Show(event.To), harness.Show(event.Controller.Epoch), event.Up, event.Down)
 		switch event.Kind {
 		case zk.Snapshot:
 			if *event.To != killed {
 				t.Fatalf("got controller %d, want %d", *event.To, killed)
 			}
 			killing = time.Now()
-			kill(t, c, killed)
+			harness.Kill(t, c, killed)
 		case zk.BrokersChanged:
 			downSeen = downSeen || slices.Equal(event.Down, []int32{killed})
 		case zk.ControllerChanged:
@@ -213,7 +213,7 @@ func zooKeeperControllerIsReplaced(t *testing.T, c *cluster.Cluster) int32 {
 	}
 
 	// The killed broker also led a partition and coordinated a group.
-	e := watched.await(t, "the next in-sync replica leads", leaderChangeOf(topic, 0, &survivors[0]))
+	e := watched.Await(t, "the next in-sync replica leads", harness.LeaderChangeOf(topic, 0, &survivors[0]))
 	// A poll may fall between the broker's death and the election.
 	if e.Leader.Cause != watch.CauseBrokerGone || e.Leader.From != nil && *e.Leader.From != killed {
 		t.Errorf("got %+v, want the cause broker gone", e.Leader)

@@ -10,7 +10,7 @@
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <!-- Everything that a build makes goes here. -->
-    <output>${project.basedir}/../../../.cache/parallelconsumer</output>
+    <output>${project.basedir}/../../../../.cache/parallelconsumer</output>
   </properties>
 
   <dependencies>

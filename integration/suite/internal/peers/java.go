@@ -1,5 +1,5 @@
 // Package peers runs the Java client and sarama as group members, for benchmarks. The working
-// directory must be integration/.
+// directory must be integration/suite/.
 package peers
 
 import (
@@ -21,7 +21,7 @@ func BuildJava(ctx context.Context) error {
 
 // JavaCommand returns the command that runs a class built by [BuildJava].
 func JavaCommand(class string, args ...string) *exec.Cmd {
-	const output = "../.cache/peers/"
+	const output = "../../.cache/peers/"
 	jvm := []string{"-Xmx256m", "-Xms32m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", output + "classes:" + output + "libs/*", class}
 	return exec.Command("java", append(jvm, args...)...)
 }

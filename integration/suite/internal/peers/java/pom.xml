@@ -11,7 +11,7 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <kafka.version>4.4.0</kafka.version>
     <!-- Everything that a build makes goes here. -->
-    <output>${project.basedir}/../../../../.cache/peers</output>
+    <output>${project.basedir}/../../../../../.cache/peers</output>
   </properties>
 
   <dependencies>

@@ -1,19 +1,122 @@
 package integration
 
 import (
-	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/act"
+	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
+
+// partitionLeaderIsReplaced kills a partition leader and restarts it.
+func partitionLeaderIsReplaced(t *testing.T, c *cluster.Cluster) {
+	// The replica orders differ, so that "the next broker ID" or "any replica" would fail.
+	const killed = 1
+	placement := [][]int32{{1, 2, 3}, {1, 3, 2}, {2, 1, 3}, {3, 1, 2}}
+	topic := harness.NewPlacedTopic(t, c, placement)
+	// With min.insync.replicas=2, the killed replica of this topic stays eligible (ELR).
+	pair := harness.NewPlacedTopic(t, c, [][]int32{{2, killed}})
+	// Only the killed broker has this topic.
+	alone := harness.NewPlacedTopic(t, c, [][]int32{{killed}})
+	client := harness.NewClient(t, c)
+	in := inspect.New(client)
+	ctl := harness.BuildGroupctl(t, c)
+	electAll(t, ctl)
+	group := groupOn(t, c, topic, killed)
+
+	before := harness.LeadersOf(t, in, topic, func(rows []inspect.Partition) bool {
+		return !slices.ContainsFunc(rows, func(p inspect.Partition) bool {
+			return p.Leader == nil || *p.Leader != *p.Preferred || len(p.ISR) != 3
+		})
+	})
+	for i, p := range before {
+		if !slices.Equal(p.Replicas, placement[i]) || *p.Preferred != placement[i][0] || p.Offline || len(p.OfflineReplicas) > 0 {
+			t.Fatalf("got %+v, want an online partition on %v", p, placement[i])
+		}
+	}
+	harness.LeadersOf(t, in, pair, func(rows []inspect.Partition) bool {
+		p := rows[0]
+		return len(p.ISR) == 2 && !p.UnderReplicated && *p.MinISR == 2 && !*p.UnderMinISR && p.ELR != nil && len(p.ELR) == 0 && *p.Racks[0] == "rack-2"
+	})
+	ledBefore, err := kadm.NewClient(client).ListTopics(harness.Uncached(t), topic, pair, alone)
+	if err != nil {
+		t.Fatal(err)
+	}
+	prediction := impactOf(t, ctl, killed)
+	watched := harness.StartWatch(t, c, inspect.Watched{Elections: true, Topics: []string{topic}, GroupNames: []string{group}})
+	watched.Await(t, "the snapshot has the partitions", func(e watch.Event) bool { return e.Snapshot != nil && len(e.Snapshot.Partitions) == len(placement) })
+	watched.Await(t, "the snapshot has the group", func(e watch.Event) bool { return e.Snapshot != nil && len(e.Snapshot.Groups) == 1 })
+	restart := harness.Kill(t, c, killed)
+	next := harness.NextLeader(before[0], killed)
+	if e := watched.Await(t, "another broker leads", harness.LeaderChangeOf(topic, 0, &next)); e.Leader.Cause != watch.CauseBrokerGone {
+		t.Errorf("got %+v, want the cause broker gone", e.Leader)
+	}
+	watched.Await(t, "another broker coordinates", func(e watch.Event) bool {
+		return e.Coordinator != nil && e.Coordinator.Group == group && e.Coordinator.To != nil
+	})
+	after := harness.LeadersOf(t, in, topic, func(rows []inspect.Partition) bool {
+		return !slices.ContainsFunc(rows, func(p inspect.Partition) bool { return p.Leader == nil || *p.Leader == killed })
+	})
+	for i, p := range after {
+		want, epoch := *before[i].Leader, *before[i].LeaderEpoch
+		if want == killed {
+			want = harness.NextLeader(before[i], killed)
+			if *p.LeaderEpoch <= epoch {
+				t.Errorf("partition %d: got epoch %d after a leader change, want more than %d", i, *p.LeaderEpoch, epoch)
+			}
+		}
+		if *p.Leader != want || p.Offline {
+			t.Errorf("partition %d with replicas %v: got leader %d, want %d", i, p.Replicas, *p.Leader, want)
+		}
+		if *p.Preferred != placement[i][0] || !slices.Equal(p.OfflineReplicas, []int32{killed}) {
+			t.Errorf("partition %d: got %+v, want the same preferred leader and the killed replica offline", i, p)
+		}
+	}
+
+	harness.LeadersOf(t, in, pair, func(rows []inspect.Partition) bool {
+		p := rows[0]
+		return slices.Equal(p.ISR, []int32{2}) && slices.Equal(p.ELR, []int32{killed}) && p.UnderReplicated && *p.UnderMinISR &&
+			*p.Leader == 2 && p.Racks[1] == nil && *p.Racks[0] == "rack-2"
+	})
+	harness.AwaitBrokersDown(t, in, killed)
+	ledAfter := checkFilters(t, ctl, topic, pair, alone)
+	prediction.check(t, c, ledBefore, ledAfter, group, killed)
+
+	restart()
+	harness.AwaitBrokersDown(t, in)
+	back := harness.LeadersOf(t, in, topic, func(rows []inspect.Partition) bool {
+		return !slices.ContainsFunc(rows, func(p inspect.Partition) bool { return len(p.ISR) != 3 })
+	})
+	if *back[0].Leader != *after[0].Leader {
+		t.Errorf("got %+v, want the restarted broker not to lead before an election", back[0])
+	}
+	var partitions kadm.TopicsSet
+	partitions.Add(topic, 0, 1, 2, 3)
+	harness.Eventually(t, "the preferred election succeeds", func() (bool, string) {
+		results, err := kadm.NewClient(client).ElectLeaders(t.Context(), kadm.ElectPreferredReplica, partitions)
+		if err != nil {
+			return false, err.Error()
+		}
+		for partition, result := range results[topic] {
+			if result.Err != nil && !errors.Is(result.Err, kerr.ElectionNotNeeded) {
+				return false, fmt.Sprintf("partition %d: %v", partition, result.Err)
+			}
+		}
+		return true, ""
+	})
+	harness.LeadersOf(t, in, topic, func(rows []inspect.Partition) bool {
+		return !slices.ContainsFunc(rows, func(p inspect.Partition) bool { return p.Leader == nil || *p.Leader != *p.Preferred })
+	})
+}
 
 // predicted is the data of groupctl impact, with the field names that scripts rely on.
 type predicted struct {
@@ -46,15 +149,15 @@ type predicted struct {
 }
 
 // impactOf runs groupctl impact for one broker, and checks that every field is present.
-func (g groupctl) impactOf(t *testing.T, broker int32) predicted {
+func impactOf(t *testing.T, g harness.Groupctl, broker int32) predicted {
 	t.Helper()
 	var fields map[string]any
 	var p predicted
 	args := []string{"impact", "--brokers-down", fmt.Sprint(broker)}
-	if a := g.run(t, 0, &fields, args...); a.Schema != "groupctl/v1/impact" || len(a.Errors) > 0 {
+	if a := g.Run(t, 0, &fields, args...); a.Schema != "groupctl/v1/impact" || len(a.Errors) > 0 {
 		t.Errorf("got %+v, want the impact schema and no errors", a)
 	}
-	g.run(t, 0, &p, args...)
+	g.Run(t, 0, &p, args...)
 	if got := slices.Sorted(maps.Keys(fields)); !slices.Equal(got, []string{"controller", "coordinators", "offline", "partitions", "underMinIsr"}) {
 		t.Errorf("got the fields %v, want controller, coordinators, offline, partitions and underMinIsr", got)
 	}
@@ -85,31 +188,31 @@ func (g groupctl) impactOf(t *testing.T, broker int32) predicted {
 }
 
 // electAll previews and then runs a preferred election of all partitions with groupctl.
-func (g groupctl) electAll(t *testing.T) {
+func electAll(t *testing.T, g harness.Groupctl) {
 	t.Helper()
 	var rows []inspect.Partition
 	harness.Eventually(t, "all replicas are in sync", func() (bool, string) {
-		_, err := g.tryJSON(t, 0, &rows, "topic", "leaders", "--under-replicated")
+		_, err := g.TryJSON(t, 0, &rows, "topic", "leaders", "--under-replicated")
 		return err == nil && len(rows) == 0, fmt.Sprintf("%v, %d are not", err, len(rows))
 	})
 	var shown, done []act.Election
 	var notPreferred []inspect.Partition
 	harness.Eventually(t, "the preview shows every partition without its preferred leader", func() (bool, string) {
-		_, err := g.tryJSON(t, 0, &shown, "elect", "preferred")
+		_, err := g.TryJSON(t, 0, &shown, "elect", "preferred")
 		if err == nil {
-			_, err = g.tryJSON(t, 0, &notPreferred, "topic", "leaders", "--not-preferred")
+			_, err = g.TryJSON(t, 0, &notPreferred, "topic", "leaders", "--not-preferred")
 		}
 		return err == nil && len(shown) == len(notPreferred), fmt.Sprintf("%v, %d and %d", err, len(shown), len(notPreferred))
 	})
-	g.run(t, 0, &done, "elect", "preferred", "--execute")
+	g.Run(t, 0, &done, "elect", "preferred", "--execute")
 	for _, row := range done {
 		if row.To == nil || row.Predicted == nil || *row.To != *row.Predicted {
 			t.Errorf("got %+v, want the predicted leader", row)
 		}
 	}
-	admin := kadm.NewClient(harness.NewClient(t, g.c))
+	admin := kadm.NewClient(harness.NewClient(t, g.Cluster))
 	harness.Eventually(t, "every partition has its preferred leader", func() (bool, string) {
-		topics, err := admin.ListTopicsWithInternal(uncached(t))
+		topics, err := admin.ListTopicsWithInternal(harness.Uncached(t))
 		seen, whole := fmt.Sprint(err), err == nil && len(topics) > 0
 		topics.EachPartition(func(p kadm.PartitionDetail) {
 			if p.Leader != p.Replicas[0] {
@@ -117,19 +220,16 @@ func (g groupctl) electAll(t *testing.T) {
 			}
 		})
 		if !whole { // the broker that served the preview may have had stale metadata
-			_, err = g.tryJSON(t, 0, nil, "elect", "preferred", "--execute")
+			_, err = g.TryJSON(t, 0, nil, "elect", "preferred", "--execute")
 			seen = fmt.Sprint(seen, ", ", err)
 		}
 		return whole, seen
 	})
 	harness.Eventually(t, "no election is needed", func() (bool, string) {
-		_, err := g.tryJSON(t, 0, &shown, "elect", "preferred")
+		_, err := g.TryJSON(t, 0, &shown, "elect", "preferred")
 		return err == nil && len(shown) == 0, fmt.Sprintf("%v, %+v", err, shown)
 	})
 }
-
-// uncached returns a context that makes kadm bypass its metadata cache.
-func uncached(t *testing.T) context.Context { return kadm.WithAuthorizedOps(t.Context()) }
 
 // groupOn commits an offset in a group that the broker coordinates, and returns its name.
 func groupOn(t *testing.T, c *cluster.Cluster, topic string, broker int32) string {
@@ -153,7 +253,7 @@ func groupOn(t *testing.T, c *cluster.Cluster, topic string, broker int32) strin
 	})
 	var offsets kadm.Offsets
 	offsets.AddOffset(topic, 0, 0, -1)
-	if err := commitOffsets(t.Context(), kadm.NewClient(client), found, offsets); err != nil {
+	if err := harness.CommitOffsets(t.Context(), kadm.NewClient(client), found, offsets); err != nil {
 		t.Fatal(err)
 	}
 	return found
@@ -230,9 +330,9 @@ func (p predicted) check(t *testing.T, c *cluster.Cluster, before, after kadm.To
 
 // checkFilters compares each filter of `topic leaders` with kadm's metadata, for topics with
 // min.insync.replicas=2.
-func (g groupctl) checkFilters(t *testing.T, wanted ...string) kadm.TopicDetails {
+func checkFilters(t *testing.T, g harness.Groupctl, wanted ...string) kadm.TopicDetails {
 	t.Helper()
-	admin := kadm.NewClient(harness.NewClient(t, g.c))
+	admin := kadm.NewClient(harness.NewClient(t, g.Cluster))
 	var topics kadm.TopicDetails
 	for flag, holds := range map[string]func(kadm.PartitionDetail) bool{
 		"--not-preferred":    func(p kadm.PartitionDetail) bool { return p.Leader != p.Replicas[0] },
@@ -242,7 +342,7 @@ func (g groupctl) checkFilters(t *testing.T, wanted ...string) kadm.TopicDetails
 	} {
 		harness.Eventually(t, "groupctl topic leaders "+flag+" matches kadm", func() (bool, string) {
 			var err error
-			if topics, err = admin.ListTopics(uncached(t), wanted...); err != nil {
+			if topics, err = admin.ListTopics(harness.Uncached(t), wanted...); err != nil {
 				return false, err.Error()
 			}
 			var want, got []string
@@ -252,7 +352,7 @@ func (g groupctl) checkFilters(t *testing.T, wanted ...string) kadm.TopicDetails
 				}
 			})
 			var rows []inspect.Partition
-			if _, err := g.tryJSON(t, 0, &rows, "topic", "leaders", flag); err != nil {
+			if _, err := g.TryJSON(t, 0, &rows, "topic", "leaders", flag); err != nil {
 				return false, err.Error()
 			}
 			for _, p := range rows {
