@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"sync"
 	"syscall"
@@ -93,6 +94,9 @@ func startAt(t *testing.T, brokers, name string, args ...string) *program {
 
 func launch(t *testing.T, name string, args ...string) *program {
 	t.Helper()
+	if runtime.GOOS == "windows" {
+		t.Skip("needs SIGTERM")
+	}
 	p := &program{t: t, what: name + " " + strings.Join(args, " "), command: exec.Command(filepath.Join(binaries, name), args...), exited: make(chan struct{})}
 	out, err := p.command.StdoutPipe()
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -54,6 +55,9 @@ func served(t *testing.T) []string {
 
 func promtool(t *testing.T, input []byte, args ...string) {
 	t.Helper()
+	if runtime.GOOS == "windows" {
+		t.Skip("needs a POSIX shell")
+	}
 	command := exec.Command("../scripts/promtool.sh", args...)
 	command.Stdin = bytes.NewReader(input)
 	out, err := command.CombinedOutput()

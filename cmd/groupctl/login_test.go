@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -100,6 +101,9 @@ func TestOAuthBearerAuthentication(t *testing.T) {
 	} {
 		t.Run(test.args, func(t *testing.T) {
 			t.Parallel()
+			if runtime.GOOS == "windows" && strings.Contains(test.args, "--token-command") {
+				t.Skip("needs a POSIX shell")
+			}
 			result := runIn(t, session.Environment{}, append(inFolder(folder, test.args), "-b", broker, "--timeout", "1m", "topic", "leaders")...)
 			result.wantCode(test.code).wantStderr(test.wantText)
 			result.wantNotInStderr("hunter2").wantNotInStderr("good-token")

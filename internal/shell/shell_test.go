@@ -2,6 +2,7 @@ package shell
 
 import (
 	"os/exec"
+	"runtime"
 	"testing"
 )
 
@@ -21,7 +22,7 @@ func TestJoin(t *testing.T) {
 			t.Errorf("%q: got %s, want %s", word, got, want)
 		}
 		bash, err := exec.LookPath("bash")
-		if err != nil {
+		if err != nil || runtime.GOOS == "windows" {
 			continue
 		}
 		if read, err := exec.Command(bash, "-c", "printf %s "+Join(word)).Output(); err != nil || string(read) != word {

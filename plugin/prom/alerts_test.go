@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -274,6 +275,9 @@ func TestAlertsFireForStuckMembersOnly(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "alerts_test.yaml") // JSON is YAML
 	if err := os.WriteFile(path, text, 0o600); err != nil {
 		t.Fatal(err)
+	}
+	if runtime.GOOS == "windows" {
+		t.Skip("needs a POSIX shell")
 	}
 	out, err := exec.CommandContext(t.Context(), "../../scripts/promtool.sh", "test", "rules", path).CombinedOutput()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 3 {

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -86,6 +87,9 @@ func TestATokenFromAFileMayBeReplaced(t *testing.T) {
 }
 
 func TestATokenFromACommand(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("needs a POSIX shell")
+	}
 	for command, want := range map[string]string{
 		"echo opaque": "opaque",
 		`echo '{"access_token":"of-json","expires_in":60}'`: "of-json",
@@ -111,6 +115,9 @@ func TestATokenFromACommand(t *testing.T) {
 }
 
 func TestACommandsTokenThatExpiresInTheDistantFutureIsReused(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("needs a POSIX shell")
+	}
 	for _, seconds := range []string{"1e10", "9223372036854775807"} {
 		source := FromCommand(`echo '{"access_token":"'$$'","expires_in":` + seconds + `}'`) // $$ differs for each run
 		first, _ := source(t.Context())
