@@ -16,7 +16,7 @@ CI_TESTS := extended race simulate compare-releases integration vet-platforms
 LONG_TESTS := compat compare compare-balance full fuzz mutate predict soak
 BENCHMARKS := bench cost bench-deploy bench-failover bench-failure bench-inspect bench-skew bench-transact
 RELEASING := vulncheck release-snapshot playground
-.PHONY: $(EVERYDAY) $(CI_TESTS) $(LONG_TESTS) $(BENCHMARKS) $(RELEASING)
+.PHONY: $(EVERYDAY) $(CI_TESTS) $(LONG_TESTS) $(BENCHMARKS) $(RELEASING) unit-root unit-others
 
 describe = echo '$(1)'; for target in $(2); do printf '  %-18s' $$target; sed -n "s/^$$target:.*\#\# //p" Makefile; done
 
@@ -44,12 +44,14 @@ playground: ## build the `groupctl demo --web` page as a static site
 	cp cmd/groupctl/internal/web/page/* $(PLAYGROUND)
 	cp cmd/groupctl/internal/web/wasm/*.js "$$(go env GOROOT)/lib/wasm/wasm_exec.js" $(PLAYGROUND)
 
-test: ## all unit tests, then the smoke test on a real Kafka; needs only Go and Docker
+test: ## the root module's unit tests, then the smoke test on a real Kafka; needs only Go and Docker
 	@rm -rf .cache/tests
-	@$(MAKE) --no-print-directory unit
+	@$(MAKE) --no-print-directory unit-root SIZE=-short
 	@$(MAKE) --no-print-directory smoke
 
-extended: $(BIN)/gotestsum ## what CI runs after `make test`: the race detector, simulations, random programs and the other tests on a real Kafka
+extended: $(BIN)/gotestsum ## what CI runs after `make test`: the remaining unit tests, the race detector, simulations, random programs and the other tests on a real Kafka
+	@scripts/full-size.sh $(UNIT)
+	@$(MAKE) --no-print-directory unit-others
 	@$(MAKE) --no-print-directory -j2 race simulate
 	@$(MAKE) --no-print-directory compare-releases
 	@$(MAKE) --no-print-directory integration
@@ -71,13 +73,20 @@ RACE := -race -cpu 1
 HEAVY := ./member/internal/buffer/... ./inspect ./inspect/scenarios ./inspect/act ./inspect/deadletters ./inspect/metrics ./cmd/groupctl/... ./docs/... ./examples/...
 
 # Fewer garbage collections make both the compiler and the tests faster.
-unit smoke race simulate: export GOGC ?= 400
+unit-root unit-others smoke race simulate: export GOGC ?= 400
 
-# Packages start in the order in which they are named, and member takes longest. Virtual time is cheapest on one CPU.
+# Virtual time is cheapest on one CPU.
+UNIT := -cpu 1 $(TAGS) -timeout 20m
+
+unit: unit-root unit-others ## all tests that need no Kafka
+
+# Packages start in the order in which they are named, and member/scenarios takes longest.
+unit-root:
+	@scripts/gotest.sh $(UNIT) $(SIZE) ./member/scenarios ./...
+
 # In the module integration, only the root package needs Kafka.
-unit: ## all tests that need no Kafka
-	@scripts/gotest.sh -cpu 1 $(TAGS) -timeout 20m ./member/scenarios ./...
-	@for plugin in $(PLUGINS); do ( echo "$$plugin:" && cd $$plugin && ../../scripts/gotest.sh -cpu 1 $(TAGS) ./... ) || exit 1; done
+unit-others:
+	@for plugin in $(PLUGINS); do ( echo "$$plugin:" && cd $$plugin && ../../scripts/gotest.sh $(UNIT) ./... ) || exit 1; done
 	@echo tools: && cd tools && ../scripts/gotest.sh ./...
 	@echo bench: && cd bench && ../scripts/gotest.sh ./sidebyside ./peers
 	@echo integration: && cd integration && ../scripts/gotest.sh $$(go list ./... | grep /integration/)

@@ -14,17 +14,7 @@ scratch=$(mktemp -d) || exit
 trap 'rm -rf "$scratch"' EXIT
 binary=$scratch/fuzz.test output=$scratch/output
 
-# Prints a line for each folder: its path, then the selected functions that have a line matching $1.
-# A function that is neither a test nor a target stands for all tests, because any of them may call it.
-functions() {
-  grep -rlE --include='*_test.go' "$1" -- */ | grep -v '^internal/testutil/randomtest/' |
-    pattern=$1 xargs awk '
-      /^func / { name = $2; sub(/[[(].*/, "", name); if (name !~ /^(Test|Fuzz)/) name = "Test.*" }
-      $0 ~ ENVIRON["pattern"] && name ~ ENVIRON["ONLY"] {
-        folder = FILENAME; sub(/\/[^\/]*$/, "", folder); names[folder] = names[folder] " " name
-      }
-      END { for (folder in names) print folder names[folder] }' | sort
-}
+source scripts/functions.sh
 
 # Go's fuzzing engine sometimes reports the end of FUZZTIME as a failure, with no failing input.
 only_ran_out() {

@@ -100,6 +100,15 @@ func Cases(t *testing.T, n int) iter.Seq[*rand.Rand] {
 	}
 }
 
+// Size returns sample under -short, as in `make test`, and otherwise full. `make extended` finds the test
+// functions that call Size, and runs them again at their full size.
+func Size(sample, full int) int {
+	if testing.Short() {
+		return sample
+	}
+	return full
+}
+
 // Showed fails t if a situation occurred fewer than least times, so that a test cannot pass because
 // its random cases have become trivial. The check is skipped when a single case is repeated.
 func Showed(t *testing.T, what string, times, least int) {
