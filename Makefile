@@ -109,9 +109,11 @@ $(BIN)/gotestsum: tools/go.mod tools/go.sum
 # protocol, and a lost SyncGroup.
 COMPARED := 36,38,72,83
 
-simulate: ## members against Kafka's coordinator in virtual time; SEED, WALKS or HOURS select only the random runs
-	@$(if $(SEED)$(WALKS)$(HOURS),,simulate/test.sh -cpu 1)
-	@COMPARE=$(if $(SEED)$(WALKS)$(HOURS),,$(COMPARED)) SEED=$(SEED) WALKS=$(WALKS) HOURS=$(HOURS) TIMEOUTS=$(TIMEOUTS) FAULTS=$(FAULTS) EVENTS=$(EVENTS) REQUESTS=$(REQUESTS) RESULTS=$(RESULTS) simulate/walks.sh
+# WALKS is the former name of SEEDS.
+simulate: SEEDS ?= $(WALKS)
+simulate: ## members against Kafka's coordinator in virtual time; SEED, SEEDS or HOURS select only the random runs
+	@$(if $(SEED)$(SEEDS)$(HOURS),,simulate/test.sh -cpu 1)
+	@COMPARE=$(if $(SEED)$(SEEDS)$(HOURS),,$(COMPARED)) SEED=$(SEED) SEEDS=$(SEEDS) HOURS=$(HOURS) TIMEOUTS=$(TIMEOUTS) FAULTS=$(FAULTS) EVENTS=$(EVENTS) REQUESTS=$(REQUESTS) RESULTS=$(RESULTS) simulate/walks.sh
 
 compare: ## members compared with plain kgo loops on slow and half-broken networks; SEED= is the first seed, SEEDS= their number
 	@SEED=$(SEED) SEEDS=$(SEEDS) SUBJECT=$(SUBJECT) PHASE=$(PHASE) EVENTS=$(EVENTS) REQUESTS=$(REQUESTS) RESULTS=$(RESULTS) simulate/compare.sh
@@ -131,8 +133,8 @@ compare-releases: export GOGC ?= 400
 compare-releases: ## random programs with the current code and the latest release; SEED= is the first seed, SEEDS= their number, RELEASES= selects releases
 	@go -C tools run ./programs -seed $(or $(SEED),301) -seeds $(or $(SEEDS),100) $(if $(WORKERS),-workers $(WORKERS)) $(if $(SUBJECT),-subject $(SUBJECT)) $(or $(RELEASES),$(RELEASE))
 
-fuzz: ## random tests and fuzz targets with new inputs, FUZZTIME=10s each; ONLY=regexp selects them by name, SEED= sets the first seed
-	FUZZTIME='$(FUZZTIME)' SEED='$(SEED)' scripts/fuzz.sh
+fuzz: ## random tests and fuzz targets with new inputs, FUZZTIME=10s each; ONLY=regexp selects them by name, SEED= is the first seed, SEEDS= their number
+	FUZZTIME='$(FUZZTIME)' SEED='$(SEED)' SEEDS='$(SEEDS)' scripts/fuzz.sh
 
 # The components whose tests must kill 80% of their mutants, and the parts of consume whose tests must.
 MUTATED := $(addprefix ./member/internal/,commit lease session election retry handover warmup planner completion sink lifecycle)

@@ -3,6 +3,7 @@
 #
 #   FUZZTIME   the duration of each, 10s by default
 #   SEED       the first seed of each randomized test, random by default
+#   SEEDS      the number of seeds of each randomized test, which then ignores FUZZTIME
 #   ONLY       a regular expression that selects tests and targets by name, all by default
 #
 # After a failure the rest still runs. The failures are listed at the end.
@@ -27,9 +28,11 @@ if [ -z "$(functions "$random_tests")$(functions "$fuzz_targets")" ]; then
   exit 1
 fi
 
+amount=GROUPKIT_FUZZTIME=$FUZZTIME
+[ -z "${SEEDS:-}" ] || amount=GROUPKIT_SEEDS=$SEEDS
 while read -r folder tests; do
-  printf '\nrandom tests of %s, %s each\n' "$folder" "$FUZZTIME"
-  GROUPKIT_FUZZTIME=$FUZZTIME ${SEED:+env GROUPKIT_SEED="$SEED"} go -C "$folder" test -tags synctests -vet off -v -timeout 0 -run "^(${tests// /|})\$" . </dev/null |
+  printf '\nrandom tests of %s, with %s\n' "$folder" "$amount"
+  env "$amount" ${SEED:+GROUPKIT_SEED="$SEED"} go -C "$folder" test -tags synctests -vet off -v -timeout 0 -run "^(${tests// /|})\$" . </dev/null |
     grep -Ev '^(=== .*|PASS| *--- PASS.*)$'
   [ "${PIPESTATUS[0]}" = 0 ] || failed+=("random tests of $folder: run the lines above that begin with 'repeat this case'")
 done < <(functions "$random_tests")

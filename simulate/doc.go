@@ -9,11 +9,11 @@
 //
 //	make simulate                                 # all scenarios, and randomized runs with fixed seeds
 //	simulate/test.sh -v -run TestATermOutlives    # one scenario, with its event log
-//	make simulate SEED=$RANDOM WALKS=500 HOURS=2  # more randomized runs
+//	make simulate SEED=$RANDOM SEEDS=500 HOURS=2  # more randomized runs
 //	make simulate SEED=4 EVENTS=1                 # one run, with its event log
 //	make simulate SEED=4 REQUESTS=55m             # also print coordinator requests from that time on
 //	make simulate TIMEOUTS=usual HOURS=12         # with sessions of 45 s instead of 10 s
-//	make simulate RESULTS=runs.txt WALKS=100      # if repeated, continues after the last seed and sums up
+//	make simulate RESULTS=runs.txt SEEDS=100      # if repeated, continues after the last seed and sums up
 //
 // test.sh passes its arguments to go test. It needs Java 17 and Maven, and installs them if it runs as root
 // on Debian. Kafka's jars are downloaded once, into .cache/simulate.

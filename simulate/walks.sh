@@ -3,7 +3,7 @@
 # happens, including the workload (see doc.go). Environment variables:
 #
 #   SEED     the first seed (default 1, or the one after the last in RESULTS), or a list such as 4,9,22
-#   WALKS    the number of runs (default 7, or 1 if SEED is set)
+#   SEEDS    the number of runs (default 7, or 1 if SEED is set)
 #   HOURS    virtual hours per run (default 1); each takes 300 MB of memory, or 100 MB with
 #            the usual timeouts
 #   FAULTS   the faults to inject, separated by commas (default: all but reset):
@@ -45,7 +45,7 @@
 # Runs use a deterministic copy of Go's runtime: see seeded.sh.
 set -euo pipefail
 source "$(dirname "$0")/linux.sh"
-count=${WALKS:-} default_count=7
+count=${SEEDS:-${WALKS:-}} default_count=7
 flags=(-test.run 'TestRandomizedRun$' -hours "${HOURS:-1}" -timeouts "${TIMEOUTS:-short}")
 [[ "${FAULTS:-all}" = all ]] || flags+=(-faults "$FAULTS")
 source "$(dirname "$0")/seeds.sh"

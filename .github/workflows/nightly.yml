@@ -47,7 +47,7 @@ jobs:
           TIMEOUTS: ${{ matrix.timeouts }}
         run: |
           seed=$((100000000 + GITHUB_RUN_NUMBER * 10000 + JOB_INDEX * 1000))
-          make simulate SEED="$seed" WALKS=250 HOURS=2 TIMEOUTS="$TIMEOUTS"
+          make simulate SEED="$seed" SEEDS=250 HOURS=2 TIMEOUTS="$TIMEOUTS"
 
   compat:
     name: Tests of the latest release

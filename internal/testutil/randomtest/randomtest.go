@@ -1,12 +1,13 @@
 // Package randomtest generates cases for randomized tests: a fixed set under go test, and new cases
 // for a given time under `make fuzz`.
 //
-// Each case has its own seed, and a failure logs the command that repeats it. Two environment
+// Each case has its own seed, and a failure logs the command that repeats it. Three environment
 // variables select the cases:
 //
 //   - GROUPKIT_SEED runs only the case with that seed.
 //   - GROUPKIT_FUZZTIME, a duration, runs new cases for that long in each test, and at least as
 //     many as go test does. With GROUPKIT_SEED, the cases start at that seed.
+//   - GROUPKIT_SEEDS runs that number of new cases, which likewise start at GROUPKIT_SEED.
 package randomtest
 
 import (
@@ -25,8 +26,9 @@ import (
 )
 
 const (
-	seedVariable = "GROUPKIT_SEED"
-	timeVariable = "GROUPKIT_FUZZTIME"
+	seedVariable  = "GROUPKIT_SEED"
+	countVariable = "GROUPKIT_SEEDS"
+	timeVariable  = "GROUPKIT_FUZZTIME"
 )
 
 // choice describes which cases to run.
@@ -34,7 +36,7 @@ type choice struct {
 	first    uint64        // seed of the first case; later cases count up
 	least    int           // minimum number of cases
 	duration time.Duration // minimum running time
-	single   bool          // a single case is repeated
+	counted  bool          // the environment sets the number of cases
 }
 
 func choose(n int) (choice, error) {
@@ -53,11 +55,20 @@ func choose(n int) (choice, error) {
 			return c, fmt.Errorf("%s is %q; use a positive duration, such as 30s", timeVariable, duration)
 		}
 	}
+	count, counted := os.LookupEnv(countVariable)
+	if counted {
+		var err error
+		if c.least, err = strconv.Atoi(count); err != nil || c.least <= 0 {
+			return c, fmt.Errorf("%s is %q; use a positive integer", countVariable, count)
+		}
+		c.counted = true
+	}
+	explores := timed || counted
 	switch {
-	case timed && !seeded:
+	case explores && !seeded:
 		c.first = rand.Uint64N(1e12)
-	case seeded && !timed:
-		c.least, c.single = 1, true
+	case seeded && !explores:
+		c.least, c.counted = 1, true
 	}
 	return c, nil
 }
@@ -94,7 +105,7 @@ func Cases(t *testing.T, n int) iter.Seq[*rand.Rand] {
 			}
 		}
 		passed = true
-		if c.duration > 0 {
+		if c.duration > 0 || c.counted {
 			fmt.Fprintf(t.Output(), "%s: %d cases from seed %d\n", t.Name(), ran, c.first)
 		}
 	}
@@ -110,11 +121,11 @@ func Size(sample, full int) int {
 }
 
 // Showed fails t if a situation occurred fewer than least times, so that a test cannot pass because
-// its random cases have become trivial. The check is skipped when a single case is repeated.
+// its random cases have become trivial. The check is skipped if the environment sets their number.
 func Showed(t *testing.T, what string, times, least int) {
 	t.Helper()
 	c, err := choose(1)
-	tooRare := err == nil && !c.single && times < least
+	tooRare := err == nil && !c.counted && times < least
 	if err != nil || tooRare {
 		t.Errorf("the cases produced %s %d times, want at least %d: adjust the generator", what, times, least)
 	}
