@@ -137,7 +137,7 @@ fuzz: ## random tests and fuzz targets with new inputs, FUZZTIME=10s each; ONLY=
 	FUZZTIME='$(FUZZTIME)' SEED='$(SEED)' SEEDS='$(SEEDS)' scripts/fuzz.sh
 
 # The components whose tests must kill 80% of their mutants, and the parts of consume whose tests must.
-MUTATED := $(addprefix ./member/internal/,commit lease session election retry handover warmup planner completion sink lifecycle)
+MUTATED := $(addprefix ./member/internal/,classic commit lease session election retry handover warmup planner completion sink lifecycle)
 MUTATED_PARTS := queue.go offsets.go gate.go drain_status.go seek.go
 
 mutate: ## mutation testing of member's components; PKG=./member/internal/lease selects one, FILES=keeper.go its files, WORKERS= the mutants tested at a time
