@@ -73,7 +73,7 @@ jobs:
       - run: make mutate
 
   franz-go:
-    name: Newest franz-go
+    name: Newest franz-go and Go
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:
@@ -81,8 +81,15 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
+        with:
+          go-version: stable # the names of kgo's options, which we read, depend on the compiler
       - run: scripts/upgrade-franz-go.sh
-      - run: make --keep-going unit smoke race simulate integration
+      - run: make --keep-going unit smoke race integration
+      # The seeded simulation patches the runtime of one minor version.
+      - uses: ./.github/actions/setup
+        if: ${{ !cancelled() }}
+      - run: make simulate
+        if: ${{ !cancelled() }}
 
   plugins:
     name: Plugins with the library version that they require

@@ -1,13 +1,18 @@
 name: Set up
 description: Installs Go and the test dependencies that the runner lacks. It has Docker, Java 17, Maven and gcc.
 
+inputs:
+  go-version:
+    description: The version of Go, as for actions/setup-go.
+    default: "1.26"
+
 runs:
   using: composite
   steps:
     # The newest patch release. simulate/seeded.sh edits the runtime, so it depends on the minor version.
     - uses: actions/setup-go@v6
       with:
-        go-version: "1.26"
+        go-version: ${{ inputs.go-version }}
         check-latest: true
         cache-dependency-path: "**/go.sum"
     # The project's scripts install packages only as root. promtool.sh needs only current package lists.
