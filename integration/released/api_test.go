@@ -3268,3 +3268,45 @@ func TestAPIOf_aacd1e87(t *testing.T) {
 	same[explain.Cause](t, "explain.InvalidAssignment", explain.InvalidAssignment, "invalid-assignment")
 	same[explain.Cause](t, "explain.OffsetsOutOfRange", explain.OffsetsOutOfRange, "offsets-out-of-range")
 }
+
+func TestAPIOf_fc8c733c(t *testing.T) {
+	var _ *bool = &new(assign.Balanced).RacksFirst
+	var _ *assign.Candidate
+	var _ *assign.Topic = &new(assign.Candidate).Topic
+	var _ *int32 = &new(assign.Candidate).Partition
+	var _ *assign.Member = &new(assign.Candidate).Member
+	var _ *bool = &new(assign.Member).Leader
+	var _ func(name string, rule func(assign.Candidate) bool) assign.Balanced = assign.Prefer
+	var _ *string = &new(assign.Topic).Source
+	var _ *bool = &new(offline.Options).RacksFirst
+	var _ **time.Duration = &new(explain.Backlog).Age
+	var _ *bool = &new(explain.Backlog).Unsubscribed
+	var _ **explain.Progress = &new(explain.Diagnosis).Progress
+	var _ **explain.OffsetHistory = &new(explain.Observation).Offsets
+	var _ *explain.OffsetHistory
+	var _ *string = &new(explain.OffsetHistory).Topic
+	var _ *int32 = &new(explain.OffsetHistory).Partition
+	var _ *int64 = &new(explain.OffsetHistory).Committed
+	var _ *[]explain.TimedOffset = &new(explain.OffsetHistory).Commits
+	var _ *[]explain.TimedOffset = &new(explain.OffsetHistory).Ends
+	var _ *[]explain.TimedOffset = &new(explain.OffsetHistory).EarlierEnds
+	var _ *explain.Progress
+	var _ **float64 = &new(explain.Progress).Arriving
+	var _ **float64 = &new(explain.Progress).Handled
+	var _ *int64 = &new(explain.Progress).Lag
+	var _ **watch.Millis = &new(explain.Progress).Age
+	var _ func(*explain.Progress) string = (*explain.Progress).String
+	var _ *explain.TimedOffset
+	var _ *time.Time = &new(explain.TimedOffset).At
+	var _ *int64 = &new(explain.TimedOffset).Offset
+	var _ func(err error) error = member.Unavailable
+	same[assign.Constraint](t, "assign.ConstraintPrefer", assign.ConstraintPrefer, "prefer")
+	same[explain.Cause](t, "explain.AbandonedTopic", explain.AbandonedTopic, "abandoned-topic")
+	tagged(t, *new(assign.Member), "Leader", "json:\"leader,omitempty\"")
+	tagged(t, *new(assign.Topic), "Source", "json:\"source,omitempty\"")
+	tagged(t, *new(explain.Diagnosis), "Progress", "json:\"progress,omitempty\"")
+	tagged(t, *new(explain.Progress), "Arriving", "json:\"arrivingPerSecond\"")
+	tagged(t, *new(explain.Progress), "Handled", "json:\"handledPerSecond\"")
+	tagged(t, *new(explain.Progress), "Lag", "json:\"lag\"")
+	tagged(t, *new(explain.Progress), "Age", "json:\"ageMs\"")
+}
