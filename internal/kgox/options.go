@@ -28,6 +28,8 @@ type Settings struct {
 
 	Session, Rebalance time.Duration // timeouts
 	Heartbeat          time.Duration // interval
+
+	BalanceRacks bool
 }
 
 // SettingsOf returns the group options of client.
@@ -39,6 +41,8 @@ func SettingsOf(client *kgo.Client) Settings {
 		Session:   Value[time.Duration](client, kgo.SessionTimeout),
 		Rebalance: Value[time.Duration](client, kgo.RebalanceTimeout),
 		Heartbeat: Value[time.Duration](client, kgo.HeartbeatInterval),
+
+		BalanceRacks: Value[bool](client, kgo.BalanceRacks),
 	}
 }
 
