@@ -112,7 +112,7 @@ type Group struct {
 	leading *planner.Rebalance // from this member's election to the SyncGroup response
 	adopted *planner.Rebalance // the last that the group adopted from this member, while it leads
 
-	membership membership
+	membership status
 	terms      terms
 	trigger    trigger
 	conversion conversion
@@ -120,8 +120,8 @@ type Group struct {
 	leaderCheck leaderCheck
 }
 
-// membership is the client's status in its group.
-type membership struct {
+// status is the client's state in its group.
+type status struct {
 	joined     bool
 	id         string // empty while the client is out of the group or not attached
 	rejections xsync.Throttle
