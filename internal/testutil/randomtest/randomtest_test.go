@@ -52,7 +52,7 @@ func TestTheEnvironmentChoosesTheCases(t *testing.T) {
 		fails          string
 	}{
 		{"", "", choice{first: 1, least: 9}, ""},
-		{"77", "", choice{first: 77, least: 1, single: true}, ""},
+		{"77", "", choice{first: 77, least: 1, counted: true}, ""},
 		{"77", "3s", choice{first: 77, least: 9, duration: 3 * time.Second}, ""},
 		{"-1", "", choice{}, `GROUPKIT_SEED is "-1"`},
 		{"1", "10", choice{}, `GROUPKIT_FUZZTIME is "10"`},
@@ -69,6 +69,20 @@ func TestTheEnvironmentChoosesTheCases(t *testing.T) {
 				t.Errorf("got %+v, %v, want %+v", got, err, test.want)
 			}
 		})
+	}
+}
+
+func TestTheEnvironmentSetsTheNumberOfCases(t *testing.T) {
+	setOrUnset(t, timeVariable, "")
+	setOrUnset(t, seedVariable, "77")
+	setOrUnset(t, countVariable, "3")
+	want := choice{first: 77, least: 3, counted: true}
+	if got, err := choose(9); err != nil || got != want {
+		t.Errorf("got %+v, %v, want %+v", got, err, want)
+	}
+	setOrUnset(t, countVariable, "0")
+	if _, err := choose(9); err == nil {
+		t.Error("got no error for zero cases, want one")
 	}
 }
 
