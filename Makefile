@@ -16,7 +16,7 @@ CI_TESTS := extended race simulate compare-releases integration vet-platforms
 LONG_TESTS := compat compare compare-balance full fuzz mutate predict soak
 BENCHMARKS := bench cost bench-deploy bench-failover bench-failure bench-inspect bench-skew bench-transact
 RELEASING := vulncheck release-snapshot playground
-.PHONY: $(EVERYDAY) $(CI_TESTS) $(LONG_TESTS) $(BENCHMARKS) $(RELEASING) unit-root unit-others
+.PHONY: $(EVERYDAY) $(CI_TESTS) $(LONG_TESTS) $(BENCHMARKS) $(RELEASING) unit-root unit-large unit-others
 
 describe = echo '$(1)'; for target in $(2); do printf '  %-18s' $$target; sed -n "s/^$$target:.*\#\# //p" Makefile; done
 
@@ -50,7 +50,7 @@ test: ## the root module's unit tests, then the smoke test on a real Kafka; need
 	@$(MAKE) --no-print-directory smoke
 
 extended: $(BIN)/gotestsum ## what CI runs after `make test`: the remaining unit tests, the race detector, simulations, random programs and the other tests on a real Kafka
-	@scripts/full-size.sh $(UNIT)
+	@$(MAKE) --no-print-directory unit-large
 	@$(MAKE) --no-print-directory unit-others
 	@$(MAKE) --no-print-directory -j2 race simulate
 	@$(MAKE) --no-print-directory compare-releases
@@ -73,7 +73,12 @@ RACE := -race -cpu 1
 HEAVY := ./member/internal/buffer/... ./inspect ./inspect/scenarios ./inspect/act ./inspect/deadletters ./inspect/metrics ./cmd/groupctl/... ./docs/... ./examples/...
 
 # Fewer garbage collections make both the compiler and the tests faster.
-unit-root unit-others smoke race simulate: export GOGC ?= 400
+unit-root unit-large unit-others smoke race simulate: export GOGC ?= 400
+
+# Debug information takes a quarter of the compiler's time. Through GOFLAGS, the tests that build examples
+# and snippets share their compiled packages with the other tests.
+SHARED_BUILD := $(shell go env GOFLAGS) -tags=synctests -gcflags=github.com/groupkit/...=-dwarf=false
+lint unit-root unit-large unit-others race: export GOFLAGS := $(SHARED_BUILD)
 
 # Virtual time is cheapest on one CPU.
 UNIT := -cpu 1 $(TAGS) -timeout 20m
@@ -83,6 +88,9 @@ unit: unit-root unit-others ## all tests that need no Kafka
 # Packages start in the order in which they are named, and member/scenarios takes longest.
 unit-root:
 	@scripts/gotest.sh $(UNIT) $(SIZE) ./member/scenarios ./...
+
+unit-large:
+	@scripts/full-size.sh $(UNIT)
 
 # In the module integration, only the root package needs Kafka.
 unit-others:

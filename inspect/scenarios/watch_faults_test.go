@@ -19,6 +19,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
 // watchFault is a fault in one request type, with the report expected from Watch.
@@ -161,6 +162,7 @@ func TestWatchToleratesBrokerFaults(t *testing.T) {
 				return o.leaders > before.leaders && !slices.ContainsFunc(groups[:], func(g string) bool { return o.generations[g] == before.generations[g] })
 			})
 		}
+		every := randomtest.Size(12, 3) // one in so many combinations runs
 		var all sync.WaitGroup
 		for i, fault := range []watchFault{
 			{key: kmsg.Metadata}, {key: kmsg.DescribeQuorum},
@@ -172,7 +174,7 @@ func TestWatchToleratesBrokerFaults(t *testing.T) {
 			{key: kmsg.DescribeQuorum, all: true, part: "controller"}, {key: kmsg.DescribeGroups, all: true, part: "groups 1"},
 		} {
 			for j, how := range kafkatest.Faults() {
-				if (i+j)%3 != 0 && os.Getenv("GROUPKIT_FULL") == "" {
+				if (i+j)%every != 0 && os.Getenv("GROUPKIT_FULL") == "" {
 					continue
 				}
 				all.Go(func() {
