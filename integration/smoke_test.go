@@ -27,11 +27,11 @@ func TestMain(m *testing.M) {
 func TestSmoke(t *testing.T) {
 	t.Parallel()
 	harness.RunOnOwnCluster(t, []harness.ClusterTest{
-		{"the computed coordinator matches FindCoordinator", computedCoordinatorMatchesFindCoordinator},
-		{"a custom assignor decides who consumes", customAssignorDecides},
-		{"Lead fails over and no record is lost", leaderProcessIsReplaced},
-		{"a killed controller is replaced", controllerIsReplaced},
-		{"a killed partition leader is replaced in replica order", partitionLeaderIsReplaced},
+		{Name: "the computed coordinator matches FindCoordinator", Run: computedCoordinatorMatchesFindCoordinator},
+		{Name: "a custom assignor decides who consumes", Run: customAssignorDecides},
+		{Name: "Lead fails over and no record is lost", Run: leaderProcessIsReplaced},
+		{Name: "a killed controller is replaced", Run: controllerIsReplaced},
+		{Name: "a killed partition leader is replaced in replica order", Run: partitionLeaderIsReplaced},
 	})
 }
 

@@ -9,8 +9,8 @@ import (
 
 // A ClusterTest has a cluster to itself, and restarts the brokers that it kills.
 type ClusterTest struct {
-	name string
-	run  func(*testing.T, *cluster.Cluster)
+	Name string
+	Run  func(*testing.T, *cluster.Cluster)
 }
 
 // RunOnOwnCluster starts a cluster, and runs the tests on it in order until one fails.
@@ -19,7 +19,7 @@ func RunOnOwnCluster(t *testing.T, tests []ClusterTest) {
 		// Otherwise the controller moves leaders back every 5 minutes.
 		cluster.WithProperty("auto.leader.rebalance.enable", "false"))
 	for _, test := range tests {
-		if !t.Run(test.name, func(t *testing.T) { test.run(t, c) }) {
+		if !t.Run(test.Name, func(t *testing.T) { test.Run(t, c) }) {
 			return // the cluster may be in any state
 		}
 	}

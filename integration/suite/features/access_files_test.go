@@ -71,7 +71,7 @@ func TestGroupctlAcceptsTheClientFilesOfKafkasTools(t *testing.T) {
 		running.Go(func() {
 			defer func() { <-slots }()
 			path := filepath.Join(folder, fmt.Sprintf("%d.properties", i))
-			if out, err := groupctlListsGroups(t, g.Context(), path); err != nil {
+			if out, err := groupctlListsGroups(t.Context(), g, path); err != nil {
 				t.Errorf("%s: groupctl: %v\n%s", file.name, err, out)
 			}
 			if file.toolRejects {
@@ -221,7 +221,7 @@ func tlsFiles(authority, certificate, key string) []clientFile {
 	)
 }
 
-func groupctlListsGroups(g harness.Groupctl, ctx context.Context, config string) (string, error) {
+func groupctlListsGroups(ctx context.Context, g harness.Groupctl, config string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, harness.Patience)
 	defer cancel()
 	command := exec.CommandContext(ctx, g.Path, "--config", config, "--timeout", "1m", "group", "list")
