@@ -22,7 +22,7 @@ var (
 	helperFile     = regexp.MustCompile(`^((?:member/)?internal/)(.*)`)
 	helperImport   = regexp.MustCompile(`("github\.com/groupkit/groupkit/(?:member/)?internal/)(.*")`)
 	testutilImport = regexp.MustCompile(`("github\.com/groupkit/groupkit/internal/)(testutil/.*")`)
-	externalTest   = regexp.MustCompile(`(?m)^package \w+_test$`)
+	externalTest   = regexp.MustCompile(`(?m)^package (\w+_test|scenarios)$`)
 )
 
 const releasedCopy = "${1}released/${2}"
