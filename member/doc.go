@@ -14,7 +14,7 @@
 //
 // # Where to start
 //
-// Most programs need only a few of these ten names:
+// Most programs need only a few of these names:
 //
 //   - [New] creates a complete consumer, which polls, calls your handler and commits.
 //   - [Config] configures it. Only Group and Topics are required.

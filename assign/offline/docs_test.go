@@ -9,9 +9,9 @@ import (
 	"testing"
 )
 
-// Checks the JSON examples in docs/groupctl/plan.md.
+// Checks the JSON examples in docs/reference/input-formats.md.
 func TestDocumentedExamples(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "groupctl", "plan.md"))
+	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "reference", "input-formats.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

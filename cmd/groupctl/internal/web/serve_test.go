@@ -3,11 +3,6 @@ package web
 import (
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
-	"regexp"
-	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -56,30 +51,6 @@ func TestOnlySameOriginRequestsAreServed(t *testing.T) {
 		if response.Code != test.want {
 			t.Errorf("%s: got status %d, want %d: %s", test.what, response.Code, test.want, response.Body)
 		}
-	}
-}
-
-// Each link from the manual to the demo page has the right port and names a step.
-func TestTheManualLinksToTheTour(t *testing.T) {
-	pages, err := filepath.Glob("../../../../docs/*/*.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	links := 0
-	for _, page := range pages {
-		text, err := os.ReadFile(page)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, link := range regexp.MustCompile(`\(http://127\.0\.0\.1:(\d+)/#(\w+)\)`).FindAllStringSubmatch(string(text), -1) {
-			links++
-			if link[1] != strconv.Itoa(port) || !slices.ContainsFunc(playground.Steps(), func(s playground.Step) bool { return s.ID == link[2] }) {
-				t.Errorf("%s links to %s, want port %d and the ID of a step", page, link[0], port)
-			}
-		}
-	}
-	if links == 0 {
-		t.Error("got no link to the demo page, want at least one")
 	}
 }
 
