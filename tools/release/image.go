@@ -12,8 +12,8 @@ import (
 )
 
 // newImage returns an image in the format of `docker save`, for `docker load` and `podman load`. It contains
-// only the program and Mozilla's root certificates, and runs as the user nobody.
-func newImage(program []byte, architecture string, about about) ([]byte, error) {
+// only the program, its licenses and Mozilla's root certificates, and runs as the user nobody.
+func newImage(program, licenses []byte, architecture string, about about) ([]byte, error) {
 	var roots strings.Builder
 	for root := range bundle.Roots() {
 		if root.Constraint != nil {
@@ -26,6 +26,7 @@ func newImage(program []byte, architecture string, about about) ([]byte, error) 
 	layer, err := tarred([]file{
 		{name: "etc/ssl/certs/ca-certificates.crt", mode: 0o644, data: []byte(roots.String())},
 		{name: "groupctl", mode: 0o755, data: program},
+		{name: "usr/" + licensesFile, mode: 0o644, data: licenses},
 	}, about.time)
 	if err != nil {
 		return nil, err

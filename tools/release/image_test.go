@@ -3,6 +3,7 @@ package main
 import (
 	"archive/tar"
 	"bytes"
+	"compress/gzip"
 	"encoding/json"
 	"io"
 	"strings"
@@ -12,11 +13,11 @@ import (
 
 func TestImage(t *testing.T) {
 	build := about{version: "v1.2.3", commit: "abc", time: time.Unix(1_700_000_000, 0)}
-	image, err := newImage([]byte("program"), "arm64", build)
+	image, err := newImage([]byte("program"), []byte("license texts"), "arm64", build)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if again, _ := newImage([]byte("program"), "arm64", build); !bytes.Equal(image, again) {
+	if again, _ := newImage([]byte("program"), []byte("license texts"), "arm64", build); !bytes.Equal(image, again) {
 		t.Error("two builds of the same program differ, want identical images")
 	}
 	files := map[string][]byte{}
@@ -46,5 +47,16 @@ func TestImage(t *testing.T) {
 	}
 	if len(files[manifest[0].Layers[0]]) < 50_000 {
 		t.Error("the layer is below 50 kB, want it to contain the root certificates")
+	}
+	unzipped, err := gzip.NewReader(bytes.NewReader(files[manifest[0].Layers[0]]))
+	if err != nil {
+		t.Fatal(err)
+	}
+	layer, err := io.ReadAll(unzipped)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !bytes.Contains(layer, []byte("license texts")) {
+		t.Error("got a layer without the licenses, want them in it")
 	}
 }

@@ -1,6 +1,6 @@
 // Release builds the release artifacts of the checked-out commit: a groupctl archive for each platform, an
-// image for each Linux architecture, and their checksums. The build is reproducible for a given commit and Go
-// version.
+// image for each Linux architecture, and their checksums. Each archive and image carries the licenses of the modules
+// that its binary links. The build is reproducible for a given commit and Go version.
 //
 //	go -C tools run ./release [-out FOLDER] [-platforms linux/amd64,...]
 //
@@ -23,7 +23,10 @@ import (
 	"time"
 )
 
-const allPlatforms = "linux/amd64,linux/arm64,darwin/amd64,darwin/arm64,windows/amd64,windows/arm64"
+const (
+	allPlatforms = "linux/amd64,linux/arm64,darwin/amd64,darwin/arm64,windows/amd64,windows/arm64"
+	mainPackage  = "./cmd/groupctl"
+)
 
 func main() {
 	log.SetFlags(0)
@@ -95,6 +98,10 @@ func release(repository, out string, platforms []string) error {
 		if err != nil {
 			return err
 		}
+		licenses, err := linkedLicenses(root, platform)
+		if err != nil {
+			return err
+		}
 		system, architecture, _ := strings.Cut(platform, "/")
 		name := "bin/groupctl"
 		pack := tarGzip
@@ -104,12 +111,16 @@ func release(repository, out string, platforms []string) error {
 			pack = zipped
 			ending = ".zip"
 		}
-		archive, err := pack(append([]file{{name: name, mode: 0o755, data: program}}, shared...), about.time)
+		files := []file{
+			{name: name, mode: 0o755, data: program},
+			{name: licensesFile, mode: 0o644, data: licenses},
+		}
+		archive, err := pack(append(files, shared...), about.time)
 		if err := write(system+"_"+architecture+ending, archive, err); err != nil {
 			return err
 		}
 		if system == "linux" {
-			image, err := newImage(program, architecture, about)
+			image, err := newImage(program, licenses, architecture, about)
 			if err := write("image_"+architecture+".tar", image, err); err != nil {
 				return err
 			}
@@ -118,13 +129,19 @@ func release(repository, out string, platforms []string) error {
 	return os.WriteFile(filepath.Join(out, "checksums.txt"), []byte(sums.String()), 0o644)
 }
 
-// build compiles groupctl, and overrides the local settings that would change the binary.
-func build(root, platform, out string) error {
+// goCommand returns a go command for a platform, and overrides the local settings that would change the binary.
+func goCommand(root, platform string, args ...string) *exec.Cmd {
 	system, architecture, _ := strings.Cut(platform, "/")
-	command := exec.Command("go", "build", "-trimpath", "-buildvcs=true", "-ldflags=-s -w", "-o", out, "./cmd/groupctl")
+	command := exec.Command("go", args...)
 	command.Dir = root
 	command.Env = append(os.Environ(), "GOOS="+system, "GOARCH="+architecture,
 		"CGO_ENABLED=0", "GOFLAGS=", "GOWORK=off", "GOEXPERIMENT=", "GOAMD64=v1", "GOARM64=v8.0", "GOFIPS140=off")
+	return command
+}
+
+// build compiles groupctl.
+func build(root, platform, out string) error {
+	command := goCommand(root, platform, "build", "-trimpath", "-buildvcs=true", "-ldflags=-s -w", "-o", out, mainPackage)
 	if output, err := command.CombinedOutput(); err != nil {
 		return fmt.Errorf("cannot build for %s: %w\n%s", platform, err, output)
 	}
