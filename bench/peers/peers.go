@@ -21,7 +21,7 @@ type Peer struct {
 
 // The names of the peers.
 const (
-	BalancedCounts = "balanced, counts only" // IgnoreTopics and IgnoreRacks
+	BalancedTotals = "balanced, totals only" // IgnoreTopics and IgnoreRacks
 	Balanced       = "balanced"
 	Sticky         = "sticky"
 	KgoSticky      = "kgo sticky"
@@ -32,7 +32,7 @@ const (
 // All returns the peers.
 func All() []Peer {
 	return []Peer{
-		ours(BalancedCounts, assign.Balanced{IgnoreTopics: true, IgnoreRacks: true}),
+		ours(BalancedTotals, assign.Balanced{IgnoreTopics: true, IgnoreRacks: true}),
 		ours(Balanced, assign.Balanced{}),
 		ours(Sticky, assign.Sticky()),
 		{KgoSticky, readyKgo},

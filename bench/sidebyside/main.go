@@ -19,7 +19,7 @@
 //
 // For cooperative assignors, quality is measured on the final assignment and time on the first
 // rebalance. "Max load over bound" divides Stats.MaxLoad by Stats.LowerBound. From the same start,
-// "counts only" moves as many partitions as kgo sticky, including with mixed subscriptions; a test
+// "totals only" moves as many partitions as kgo sticky, including with mixed subscriptions; a test
 // checks this.
 package main
 
@@ -209,8 +209,8 @@ func run(quick bool, only part, limit, cutOff time.Duration, images string) erro
 		}
 	}
 	l.log("done")
+	writeReport(os.Stdout, seen)
 	if quick {
-		writeReport(os.Stdout, seen)
 		return nil
 	}
 	return writeResults(seen, images)

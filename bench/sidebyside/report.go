@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/bench/oracle"
+	"github.com/groupkit/groupkit/bench/peers"
 )
 
 // The report goes between these two lines of bench/RESULTS.md.
@@ -35,7 +36,7 @@ func writeResults(seen results, images string) error {
 	var report bytes.Buffer
 	report.Write(before)
 	fmt.Fprintf(&report, "%s\n\n", beginMark)
-	writeReport(&report, seen)
+	writeSummary(&report, seen)
 	fmt.Fprintf(&report, "\n%s", endMark)
 	report.Write(after)
 	if err := os.WriteFile(path, report.Bytes(), 0o644); err != nil {
@@ -44,7 +45,28 @@ func writeResults(seen results, images string) error {
 	return plots(seen, folder, images)
 }
 
+// writeReport writes all tables.
 func writeReport(w io.Writer, seen results) {
+	writeConditions(w, seen)
+	writeScaling(w, seen)
+	for _, s := range scenarios(seen.Quick) {
+		writeScenario(w, seen, s)
+	}
+}
+
+// writeSummary writes the tables of RESULTS.md. They include the scenario in which Balanced is slowest, and the one
+// in which kgo moves fewer partitions.
+func writeSummary(w io.Writer, seen results) {
+	published := []string{"typical", "one-topic", "large", "lag", "mixed-partitions"}
+	writeConditions(w, seen)
+	for _, s := range scenarios(seen.Quick) {
+		if slices.Contains(published, s.Name) {
+			writeScenario(w, seen, s)
+		}
+	}
+}
+
+func writeConditions(w io.Writer, seen results) {
 	m := seen.Machine
 	commits := cmp.Or(strings.Join(seen.Commits, " and "), unknownCommit)
 	fmt.Fprintf(w, "`%s` at commit %s, on %s: %d cores (%s), %s, %s; %s; franz-go %s, sarama %s, kafka-clients %s.\n",
@@ -59,10 +81,6 @@ func writeReport(w io.Writer, seen results) {
 		fmt.Fprintf(w, "The machine's load average was %s when the run began.\n", m.Load)
 	}
 	fmt.Fprintf(w, "An assignor that took longer than %.0f s for one assignment was cut off.\n\n", seen.CutOff.Seconds())
-	writeScaling(w, seen)
-	for _, s := range scenarios(seen.Quick) {
-		writeScenario(w, seen, s)
-	}
 }
 
 // kafkaVersion must match the oracle's pom.xml; a test checks this.
@@ -119,6 +137,9 @@ func writeScenario(w io.Writer, seen results, s scenario) {
 		"allocations", "MB", even, "max load over bound", moved}
 	fmt.Fprintf(w, "| %s |\n|%s\n", strings.Join(columns, " | "), "---|"+strings.Repeat("---:|", len(columns)-1))
 	for _, c := range contestants {
+		if c.assignor == peers.Lag && s.Topics > 1 {
+			continue // it does not try to balance across topics
+		}
 		var cells []string
 		of := func(step string) *measurement { return measured(seen.Measured, s.Name, c.Name, step) }
 		scratch := of(fromScratch)
@@ -216,16 +237,18 @@ func writeScaling(w io.Writer, seen results) {
 	fmt.Fprintln(w)
 }
 
-// duration formats d with at most three digits.
+// duration formats d with about two digits, because times vary too much between runs for more.
 func duration(d time.Duration) string {
 	switch {
 	case d >= 10*time.Second:
 		return fmt.Sprintf("%.0f s", d.Seconds())
 	case d >= time.Second:
-		return fmt.Sprintf("%.2f s", d.Seconds())
+		return fmt.Sprintf("%.1f s", d.Seconds())
 	case d >= 100*time.Millisecond:
-		return fmt.Sprintf("%.0f ms", d.Seconds()*1e3)
+		return fmt.Sprintf("%d ms", d.Round(10*time.Millisecond).Milliseconds())
 	case d >= 10*time.Millisecond:
+		return fmt.Sprintf("%.0f ms", d.Seconds()*1e3)
+	case d >= time.Millisecond:
 		return fmt.Sprintf("%.1f ms", d.Seconds()*1e3)
 	}
 	return fmt.Sprintf("%.2f ms", d.Seconds()*1e3)

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -24,7 +26,7 @@ func TestKafkaVersionMatchesPOM(t *testing.T) {
 
 func TestReportExplainsMissingResults(t *testing.T) {
 	seen := results{CutOff: 2 * time.Minute, Measured: []measurement{
-		{Scenario: "large", Peer: "groupkit balanced, counts only", Step: fromScratch, Median: 40 * time.Millisecond, Runs: 7, Min: time.Millisecond, Max: 2 * time.Millisecond,
+		{Scenario: "large", Peer: "groupkit balanced, totals only", Step: fromScratch, Median: 40 * time.Millisecond, Runs: 7, Min: time.Millisecond, Max: 2 * time.Millisecond,
 			Stats: assign.Stats{MaxLoad: 1, LowerBound: 1}},
 		{Scenario: "large", Peer: "kgo sticky", Step: fromScratch, Median: 10 * time.Millisecond, Stats: assign.Stats{MaxLoad: 1, LowerBound: 1}},
 		{Scenario: "large", Peer: "Java sticky", Step: fromScratch, NotMeasured: "cut off after 120 s"},
@@ -48,6 +50,23 @@ func TestReportStatesCommitAndHardwareOnce(t *testing.T) {
 		if got := strings.Count(report.String(), fact); got != 1 {
 			t.Errorf("got %q %d times in the report, want once", fact, got)
 		}
+	}
+}
+
+func TestSummaryHasTheTablesAndRowsOfResults(t *testing.T) {
+	page, err := os.ReadFile(filepath.Join(oracle.Root(), "bench", "RESULTS.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, published, _ := strings.Cut(string(page), beginMark)
+	var summary strings.Builder
+	writeSummary(&summary, results{})
+
+	label := regexp.MustCompile(`(?m)^(### .*|\| [^|]+)`)
+	got := label.FindAllString(published, -1)
+	want := label.FindAllString(summary.String(), -1)
+	if !slices.Equal(got, want) {
+		t.Errorf("RESULTS.md has the tables and rows %q, want %q", got, want)
 	}
 }
 

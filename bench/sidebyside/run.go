@@ -37,7 +37,7 @@ type contestant struct {
 // contestants lists the slow peers last, so that a run that times out still has the important
 // results.
 var contestants = []contestant{
-	{Name: "groupkit balanced, counts only", assignor: peers.BalancedCounts, byWeight: true},
+	{Name: "groupkit balanced, totals only", assignor: peers.BalancedTotals, byWeight: true},
 	{Name: "groupkit balanced", assignor: peers.Balanced, byWeight: true},
 	{Name: "groupkit sticky", assignor: peers.Sticky},
 	{Name: "kgo sticky", assignor: peers.KgoSticky},

@@ -20,7 +20,7 @@ func scaling(ctx context.Context, quick bool, has func(peer, scenario string) bo
 			s.Partitions /= 10
 		}
 		for _, c := range contestants {
-			if c.assignor != peers.BalancedCounts && c.assignor != peers.Balanced && c.assignor != peers.KgoSticky {
+			if c.assignor != peers.BalancedTotals && c.assignor != peers.Balanced && c.assignor != peers.KgoSticky {
 				continue
 			}
 			if !has(c.Name, growth) {

@@ -15,12 +15,12 @@ func TestMovesMatchKgoFromSameStart(t *testing.T) {
 		if !s.Mixed {
 			continue
 		}
-		for _, start := range []string{peers.KgoSticky, peers.BalancedCounts, peers.Balanced} {
+		for _, start := range []string{peers.KgoSticky, peers.BalancedTotals, peers.Balanced} {
 			settled := owning(s.group(), plan(t, s.group(), start), 1)
 			leave, _ := without(settled, s.Members/2)
 			join := joined(settled, settled.Members[s.Members/2], "member-new")
 			for step, g := range map[string]assign.Group{oneLeaves: leave, oneJoins: join} {
-				kgo, ours := moved(t, g, peers.KgoSticky), moved(t, g, peers.BalancedCounts)
+				kgo, ours := moved(t, g, peers.KgoSticky), moved(t, g, peers.BalancedTotals)
 				if ours != kgo {
 					t.Errorf("%s, %s, starting from %s: got %d moves, want %d as in kgo", s, step, start, ours, kgo)
 				}
