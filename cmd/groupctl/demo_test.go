@@ -39,6 +39,7 @@ func TestDemo(t *testing.T) {
 			`\$ groupctl topic leaders orders\n.*\n +orders +0 +1 `,
 			`\$ groupctl group describe billing\n.*\n.*Stable +3 .* by-number`,
 			`ann-\w+ +yes .* orders\[0,3\]`,
+			`the demo restarts any brokers`,
 			`- 1 +1 +kraft\n +\+ [2-5] +2 +kraft`,
 			`\+ orders +0 +1 +2 .*under-replicated`,
 			`- billing +9 +5 .*\n +\+ billing +9 +1 `,

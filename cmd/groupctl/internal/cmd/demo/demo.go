@@ -95,6 +95,8 @@ func (d *demo) tour(ctx context.Context) (int, error) {
 	if err := d.overview(ctx, u); err != nil {
 		return 0, err
 	}
+	d.line("", "")
+	d.wrap(dim, "", "Between steps, the demo restarts any brokers and members that it has stopped.")
 	for i, step := range u.Steps {
 		d.line(bold, fmt.Sprintf("\n%d. %s", i+1, step.Question))
 		if err := d.step(ctx, step); err != nil {
@@ -117,8 +119,8 @@ func (d *demo) overview(ctx context.Context, u playground.Update) error {
 		{"group", "describe", group.Name},
 	} {
 		// A real cluster may not support or authorize a command. Its error is part of the output.
-		stdout, stderr := d.groupctl(ctx, d.engine.Seeds(), d.engine.Dial, args...)
-		if err := errors.Join(ctx.Err(), d.err); err != nil {
+		stdout, stderr, err := d.poll(ctx, args, stable)
+		if err := errors.Join(err, ctx.Err(), d.err); err != nil {
 			return err
 		}
 		d.line("", "")

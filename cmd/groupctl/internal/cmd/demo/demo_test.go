@@ -1,8 +1,11 @@
 package demo
 
 import (
+	"context"
 	"strings"
 	"testing"
+
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/playground"
 )
 
 func TestChangedRows(t *testing.T) {
@@ -26,5 +29,34 @@ func TestColour(t *testing.T) {
 	(&text{out: &out, colour: true}).wrap(bold, "  ", "one two")
 	if want := "\x1b[1m  one two\x1b[0m\n"; out.String() != want {
 		t.Errorf("got %q, want %q", out.String(), want)
+	}
+}
+
+func TestOverviewWaitsForAStableGroup(t *testing.T) {
+	engine, err := playground.Start(5)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer engine.Close()
+	states := []string{"PreparingRebalance", "CompletingRebalance", "Stable"}
+	groupctl := func(_ context.Context, _ []string, _ playground.Dialer, args ...string) (stdout, stderr string) {
+		if args[1] != "describe" {
+			return "", "not authorized\n"
+		}
+		state := states[0]
+		states = states[1:]
+		return state + "\n", ""
+	}
+	var out strings.Builder
+	d := &demo{text{out: &out}, engine, groupctl}
+	state := playground.State{Groups: []playground.Group{{Name: "billing"}}, Partitions: []playground.Partition{{Topic: "orders"}}}
+
+	if err := d.overview(t.Context(), playground.Update{State: state}); err != nil {
+		t.Fatal(err)
+	}
+	for text, want := range map[string]int{"Rebalance": 0, "Stable": 1, "not authorized": 3} {
+		if got := strings.Count(out.String(), text); got != want {
+			t.Errorf("got %q %d times, want %d:\n%s", text, got, want, &out)
+		}
 	}
 }

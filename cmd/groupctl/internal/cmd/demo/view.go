@@ -53,19 +53,30 @@ type snapshot struct {
 
 // inspect runs the view's command until it has rows that are accepted and no group is rebalancing.
 func (d *demo) inspect(ctx context.Context, v view, accept func(snapshot) bool) (snapshot, error) {
+	stdout, stderr, err := d.poll(ctx, v.args, func(stdout string) bool {
+		rows := v.rows(stdout)
+		return len(rows) > 0 && stable(stdout) && accept(snapshot{rows: rows})
+	})
+	return snapshot{v.rows(stdout), stderr}, err
+}
+
+// stable reports whether a command's output shows no group in a rebalance.
+func stable(stdout string) bool { return !strings.Contains(stdout, "Rebalance") }
+
+// poll runs a command until its output is accepted.
+func (d *demo) poll(ctx context.Context, args []string, accept func(stdout string) bool) (stdout, stderr string, err error) {
 	for deadline := time.Now().Add(patience); ; {
-		stdout, stderr := d.groupctl(ctx, d.engine.Seeds(), d.engine.Dial, v.args...)
-		now := snapshot{v.rows(stdout), stderr}
-		if len(now.rows) > 0 && !strings.Contains(stdout, "Rebalance") && accept(now) {
-			return now, nil
+		stdout, stderr = d.groupctl(ctx, d.engine.Seeds(), d.engine.Dial, args...)
+		if accept(stdout) {
+			return stdout, stderr, nil
 		}
 		if time.Now().After(deadline) {
-			return now, fmt.Errorf("'groupctl %s' did not show the expected change within %s:\n%s", strings.Join(v.args, " "), patience, stdout+stderr)
+			return "", "", fmt.Errorf("'groupctl %s' did not show the expected state within %s:\n%s", strings.Join(args, " "), patience, stdout+stderr)
 		}
 		select {
 		case <-time.After(pollInterval):
 		case <-ctx.Done():
-			return now, ctx.Err()
+			return "", "", ctx.Err()
 		}
 	}
 }

@@ -18,8 +18,16 @@ async function act(action) {
 }
 
 // switches returns the buttons of a broker or member. The first keeps its key, and so the focus.
-const switches = (condition, who) => (condition == 'up' ? [['kill', 'Kill'], ['cut', 'Disconnect']] : [['start', 'Start']]).map(([verb, textContent], i) =>
-  make('button', {textContent, ariaLabel: `${textContent} ${who.broker ? 'broker ' : ''}${Object.values(who)}`, data: {key: `${i} ${Object.values(who)}`}, onclick: () => act({do: verb, ...who})}));
+function switches(condition, who) {
+  const name = Object.values(who);
+  // On a phone, a broker's column is too narrow for "Disconnect".
+  const content = (label, short) => who.broker && short ? [make('span', {className: 'long'}, label), make('span', {className: 'short'}, short)] : label;
+  const button = ([verb, label, short], i) => make('button',
+    {ariaLabel: `${label} ${who.broker ? 'broker ' : ''}${name}`, data: {key: `${i} ${name}`}, onclick: () => act({do: verb, ...who})},
+    content(label, short));
+  const actions = condition == 'up' ? [['kill', 'Kill'], ['cut', 'Disconnect', 'Cut off']] : [['start', 'Start']];
+  return actions.map(button);
+}
 
 // redraw replaces the children of an element. It keeps the focus, and animates each leader marker from its
 // previous position.
