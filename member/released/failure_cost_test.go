@@ -47,6 +47,7 @@ type failureScenario struct {
 	partitions int
 	bad        []int // the IDs that the database rejects, sorted
 	outage     outageStart
+	marked     bool // the outage's error is member.Unavailable
 }
 
 // TestFailureCost prints the table "Cost of a failure" of docs/reference/benchmarks.md. It counts the writes,
@@ -66,6 +67,8 @@ func TestFailureCost(t *testing.T) {
 		{name: "Ten bad rows", partitions: 12, bad: tenBad},
 		{name: "One-minute outage", partitions: 12, outage: atFirstWrite},
 		{name: "One-minute outage", partitions: 200, outage: atFirstWrite},
+		{name: "One-minute outage, with `Unavailable`", partitions: 12, outage: atFirstWrite, marked: true},
+		{name: "One-minute outage, with `Unavailable`", partitions: 200, outage: atFirstWrite, marked: true},
 		{name: "Ten bad rows, and that outage during the search", partitions: 12, bad: tenBad, outage: inMidSearch},
 	}
 
@@ -148,6 +151,9 @@ func (db *faultyDatabase) check(records []*kgo.Record) error {
 	}
 	if time.Now().Before(db.outageEnd) {
 		db.refused.add()
+		if db.scenario.marked {
+			return member.Unavailable(errDown)
+		}
 		return errDown
 	}
 	if hasBadRow {
