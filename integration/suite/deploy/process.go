@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"fmt"
+	"log"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -36,10 +37,12 @@ func startProcess(setup setup, s seat, h *ledger.Handlings) (*process, error) {
 	p.Process, err = subprocess.Start(command, func(line string) {
 		var partition int32
 		var offset, micros int64
-		if _, err := fmt.Sscanf(line, "%d %d %d\n", &partition, &offset, &micros); err == nil {
-			p.handled.Store(micros)
-			h.Note(partition, offset, time.UnixMicro(micros))
+		if _, err := fmt.Sscanf(line, "%d %d %d\n", &partition, &offset, &micros); err != nil {
+			log.Printf("%s: %s", s.Name, line) // such as a failed commit
+			return
 		}
+		p.handled.Store(micros)
+		h.Note(partition, offset, time.UnixMicro(micros))
 	})
 	if err != nil {
 		return nil, fmt.Errorf("start a member: %w", err)

@@ -74,8 +74,12 @@ public class Consume {
     public void onPartitionsRevoked(Collection<TopicPartition> partitions) {
       try {
         consumer.commitSync();
+      } catch (WakeupException e) {
+        // The shutdown hook has interrupted the commit. Repeat it, and interrupt the poll instead.
+        onPartitionsRevoked(partitions);
+        consumer.wakeup();
       } catch (CommitFailedException | RebalanceInProgressException e) {
-        // the benchmark counts the redelivered records
+        reportUncommitted(partitions, e.toString());
       }
     }
 
@@ -83,7 +87,14 @@ public class Consume {
     public void onPartitionsAssigned(Collection<TopicPartition> partitions) {}
 
     @Override
-    public void onPartitionsLost(Collection<TopicPartition> partitions) {}
+    public void onPartitionsLost(Collection<TopicPartition> partitions) {
+      reportUncommitted(partitions, "the member has lost them");
+    }
+  }
+
+  /** Prints a line that the benchmark logs, so that redelivered records can be traced to their cause. */
+  private static void reportUncommitted(Collection<TopicPartition> partitions, String reason) {
+    System.out.println("commit failed for " + partitions.size() + " released partitions: " + reason);
   }
 
   private static void handle(ConsumerRecord<byte[], byte[]> record) throws Exception {
