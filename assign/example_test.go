@@ -71,7 +71,7 @@ func ExampleMember() {
 	// small: orders[1 4]
 }
 
-// A hot standby: each topic goes to the subscriber with the lowest number in its "priority" label.
+// Each topic goes to the subscriber with the lowest number in its "priority" label.
 // It is not sticky: everything moves when a member with a lower number joins.
 func ExampleNew() {
 	priority := func(m assign.Member) int {
@@ -84,7 +84,7 @@ func ExampleNew() {
 		}
 		return n
 	}
-	standby := assign.New("standby", func(g assign.Group) (assign.Plan, error) {
+	byPriority := assign.New("by-priority", func(g assign.Group) (assign.Plan, error) {
 		members := slices.SortedFunc(slices.Values(g.Members), func(a, b assign.Member) int {
 			return cmp.Or(cmp.Compare(priority(a), priority(b)), cmp.Compare(a.ID, b.ID))
 		})
@@ -111,7 +111,7 @@ func ExampleNew() {
 		},
 		Topics: []assign.Topic{{Name: "orders", Partitions: 3}},
 	}
-	plan, err := standby.Assign(g)
+	plan, err := byPriority.Assign(g)
 	if err != nil {
 		fmt.Println(err)
 		return

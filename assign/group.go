@@ -64,6 +64,10 @@ type Member struct {
 	// example because its handler hangs on them. [Balanced], [Sticky],
 	// [CooperativeSticky], [Rendezvous] and [Failover] assign them to another
 	// eligible subscriber, if there is one.
+	//
+	// If your assignor ignores the list, a leader that is a member.Member moves
+	// these partitions afterwards; member.Hooks and member.Balancer do not. To keep
+	// one in place, list it in [Plan.Unmet] with [ConstraintRefused].
 	Refused []TopicPartitions `json:"refused,omitempty"`
 
 	// Data is the application data that the member sent when it joined; see

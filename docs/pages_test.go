@@ -106,7 +106,7 @@ var (
 	t         *testing.T
 	config    member.Config
 oldBalancer kgo.GroupBalancer
-	standby   assign.Assignor
+	byPriority assign.Assignor
 	m         *member.Member
 	in        *inspect.Inspector
 	anHourAgo time.Time

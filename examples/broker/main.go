@@ -2,8 +2,12 @@
 // second to the topic orders, so that the other examples and groupctl work without installing Kafka.
 // It is the five-broker cluster of `groupctl demo`, and keeps all data in memory.
 //
-// It is not Apache Kafka: docs/start/quick-start.md lists its limits. `make kafka` runs a real
-// cluster at the same address.
+// It is not Apache Kafka, which `make kafka` runs at the same address:
+//
+//   - An unclean election loses no records, because all replicas share one log.
+//   - Every topic has two replicas, whatever you request. Election and reassignment requests have no effect.
+//   - __consumer_offsets records the rebalances of classic groups, but no offset commits.
+//   - There is no TLS, SASL or ACL support, and no internal topic for transactions or share groups.
 package main
 
 import (

@@ -4,7 +4,7 @@
 // [Handle] makes a single handler call and returns the result. [Test] runs
 // complete members, with retries, dead-lettering, rebalances and shutdown,
 // against an in-memory Kafka in virtual time. The clock advances whenever all
-// goroutines are blocked, so an hour of backoff takes milliseconds, and results
+// goroutines are blocked, so an hour of backoff takes about a second, and results
 // do not depend on machine load.
 //
 //	func TestInvalidOrderIsDeadLettered(t *testing.T) {

@@ -54,8 +54,9 @@ weights. The default is load for a group with member.Config.AutoBalance, and oth
 Load is used as reported, so the partitions of a slow member look heavier.
 
 With --input, each line of the file describes a group in JSON. The command writes one result
-per line, in the same order and without the -o json envelope. docs/groupctl/plan.md describes
-the format. An invalid line produces a result with an "error" field; processing continues, and
+per line, in the same order and without the -o json envelope. docs/reference/input-formats.md
+describes the format.
+An invalid line produces a result with an "error" field; processing continues, and
 the exit code is 1.
 
 --pin restricts partitions to a static member, or to members with a label. For example,
