@@ -19,17 +19,17 @@ func twoMembers(topics ...assign.Topic) assign.Group {
 	return assign.Group{Members: []assign.Member{{ID: "a", Topics: names}, {ID: "b", Topics: names}}, Topics: topics}
 }
 
-// Canaries get every 32nd partition, and the other members share the rest.
+// While a stable member runs, a canary gets at most partition 0.
 func ExamplePrefer() {
 	canary := assign.Prefer("canary", func(c assign.Candidate) bool {
-		return (c.Member.Labels["track"] == "canary") == (c.Partition%32 == 0)
+		return c.Member.Labels["track"] != "canary" || c.Partition == 0
 	})
 
 	g := twoMembers(assign.Topic{Name: "orders", Partitions: 100})
 	g.Members[0].Labels = map[string]string{"track": "canary"}
 	plan, err := canary.Assign(g)
 	fmt.Println(plan.Assignment["a"], plan.Assignment.Count("b"), err)
-	// Output: [{orders [0 32 64 96]}] 96 <nil>
+	// Output: [{orders [0]}] 99 <nil>
 }
 
 // A batch job consumes only the partitions that have new data, as OLake does.
@@ -55,39 +55,68 @@ func ExamplePartial() {
 
 // Only some partitions receive writes, as in Grafana Tempo. Each member gets an
 // even share of those. Inactive partitions may still have a backlog, so they are
-// spread separately. Call Replan when the active set changes. Unlike Tempo's
-// balancer, this recipe is not sticky: a change of members moves most partitions.
+// spread separately. Balanced assigns each set as if the topics had no other
+// partitions, which keeps both sticky. Call Replan when the active set changes.
 func ExampleNew_activePartitions() {
 	active := func(partition int32) bool { return partition%5 == 0 }
+
+	// subset returns g with only the active or inactive partitions, numbered from 0, and their real numbers.
+	subset := func(g assign.Group, isActive bool) (assign.Group, map[string][]int32) {
+		g = g.Clone()
+		numbers := make(map[string][]int32)
+		for i, topic := range g.Topics {
+			for p := range topic.Partitions {
+				if active(p) == isActive {
+					numbers[topic.Name] = append(numbers[topic.Name], p)
+				}
+			}
+			g.Topics[i] = assign.Topic{Name: topic.Name, Partitions: int32(len(numbers[topic.Name]))}
+		}
+		renumber := func(list []assign.TopicPartitions) {
+			for i, tp := range list {
+				list[i].Partitions = nil
+				for _, p := range tp.Partitions {
+					if n, found := slices.BinarySearch(numbers[tp.Topic], p); found {
+						list[i].Partitions = append(list[i].Partitions, int32(n))
+					}
+				}
+			}
+		}
+		for _, m := range g.Members {
+			renumber(m.Owned)
+			renumber(m.Refused)
+		}
+		return g, numbers
+	}
 	assignor := assign.New("active", func(g assign.Group) (assign.Plan, error) {
 		plan := assign.NewPlan(g)
-		for _, topic := range g.Topics {
-			var owners, draining []string
-			for _, m := range g.Members {
-				if !slices.Contains(m.Topics, topic.Name) {
-					continue
-				}
-				if m.Draining {
-					draining = append(draining, m.ID)
-				} else {
-					owners = append(owners, m.ID)
-				}
+		for _, isActive := range []bool{true, false} {
+			part, numbers := subset(g, isActive)
+			balanced, err := assign.Balanced{}.Assign(part)
+			if err != nil {
+				return assign.Plan{}, err
 			}
-			if len(owners) == 0 {
-				owners = draining
-			}
-			slices.Sort(owners)
-			next := map[bool]int{} // one round-robin for active partitions, and one for the others
-			for p := range topic.Partitions {
-				isActive := active(p)
-				plan.Give(owners[next[isActive]%len(owners)], topic.Name, p)
-				next[isActive]++
+			for id, list := range balanced.Assignment {
+				for _, tp := range list {
+					for _, n := range tp.Partitions {
+						plan.Give(id, tp.Topic, numbers[tp.Topic][n])
+					}
+				}
 			}
 		}
 		return plan, nil
 	})
 
-	plan, _, err := assign.Settle(twoMembers(assign.Topic{Name: "traces", Partitions: 1000}), assignor, 0)
+	g := twoMembers(assign.Topic{Name: "traces", Partitions: 900})
+	before, err := assignor.Assign(g)
+	if err != nil {
+		log.Fatal(err)
+	}
+	for i, m := range g.Members {
+		g.Members[i].Owned = before.Assignment[m.ID]
+	}
+	g.Members = append(g.Members, assign.Member{ID: "c", Topics: []string{"traces"}})
+	plan, err := assignor.Assign(g)
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -96,9 +125,12 @@ func ExampleNew_activePartitions() {
 		inactive := slices.DeleteFunc(slices.Clone(all), active)
 		fmt.Println(id, "has", len(all)-len(inactive), "active and", len(inactive), "inactive partitions")
 	}
+	fmt.Println(len(assign.Diff(before.Assignment, plan.Assignment)), "partitions moved when c joined")
 	// Output:
-	// a has 100 active and 400 inactive partitions
-	// b has 100 active and 400 inactive partitions
+	// a has 60 active and 240 inactive partitions
+	// b has 60 active and 240 inactive partitions
+	// c has 60 active and 240 inactive partitions
+	// 300 partitions moved when c joined
 }
 
 // Each tenant has several topics, as in the OpenTelemetry Collector, and every
