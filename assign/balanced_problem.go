@@ -36,6 +36,7 @@ type problem struct {
 	leavesSplit  bool         // see Plan.Split
 
 	claimed       bool // at least one unit has an owner
+	restricted    bool // the rule of Prefer excludes a member from a unit
 	swapsForRacks bool // Balanced.RacksFirst took effect
 	caps          *caps
 }

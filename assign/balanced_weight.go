@@ -22,15 +22,16 @@ type weightSolver struct {
 	held         [][]int32 // ranks of its units, ascending
 	totalWeight  []float64 // total weight of its units
 	loads        []float64 // totalWeight / capacity
+	share        []float64 // its fair load, see setShares
 	count        []int32   // number of partitions
 	maxWeight    []float64 // scaled weight cap; nil if no member has a cap
 	participates []bool    // eligible for at least one unit
 
-	same    bool     // all units have the same eligible members
-	allowed [][]bool // kind → member → eligible; consecutive equal rows are shared
-	share   float64  // the fair load, see fairShare
-	topics  *topicCounts
-	racks   *racks
+	same      bool     // all units have the same eligible members
+	allowed   [][]bool // kind → member → eligible; consecutive equal rows are shared
+	evenShare float64  // the fair load of the group as one pool
+	topics    *topicCounts
+	racks     *racks
 }
 
 // planByWeight assigns units when weights or capacities differ.
@@ -107,7 +108,7 @@ func newWeightSolver(p *problem) *weightSolver {
 		}
 	}
 	s.rank()
-	s.share = s.fairShare()
+	s.setShares()
 	return s
 }
 
@@ -191,58 +192,12 @@ func (s *weightSolver) size(rank int32) int32 {
 	return s.partitions[rank]
 }
 
-func (s *weightSolver) isEligible(rank, m int32) bool {
-	return s.same || s.allowed[s.p.lanes[s.lane[rank]].kind(s.unit[rank])][m]
+func (s *weightSolver) kind(rank int32) int32 {
+	return s.p.lanes[s.lane[rank]].kind(s.unit[rank])
 }
 
-// fairShare returns the load that every member would have if partitions were divisible. It excludes
-// partitions that exceed that load on their own, the members that hold them, and members capped
-// below it. Otherwise the remaining members would always appear underloaded.
-func (s *weightSolver) fairShare() float64 {
-	var capacities []float64
-	capped := 0.0 // weight of members whose cap is below the share
-	for m, c := range s.capacity {
-		if s.participates[m] {
-			capacities = append(capacities, c)
-		}
-	}
-	if len(capacities) == 0 {
-		return 0
-	}
-	slices.Sort(capacities)
-	slices.Reverse(capacities)
-	// Use suffix sums, because subtracting a dominant weight from the total would leave only
-	// rounding error.
-	restWeight, restCapacity := make([]float64, len(s.weight)+1), make([]float64, len(capacities)+1)
-	for i, w := range slices.Backward(s.weight) {
-		restWeight[i] = restWeight[i+1] + w
-	}
-	for i, c := range slices.Backward(capacities) {
-		restCapacity[i] = restCapacity[i+1] + c
-	}
-	heavy := 0
-	for heavy < min(len(s.weight), len(capacities)-1) && s.weight[heavy]/capacities[heavy] > restWeight[heavy]/restCapacity[heavy] {
-		heavy++
-	}
-	share := restWeight[heavy] / restCapacity[heavy]
-	if s.maxWeight == nil {
-		return share
-	}
-	// Excluding a capped member raises the share, which can exceed further caps, so iterate.
-	out := make([]bool, len(s.capacity))
-	rest := restCapacity[heavy]
-	for again := true; again; {
-		again = false
-		for m, most := range s.maxWeight {
-			if s.participates[m] && !out[m] && most < share*s.capacity[m] && rest-s.capacity[m] > rest*0x1p-20 {
-				out[m], again = true, true
-				capped += most
-				rest -= s.capacity[m]
-			}
-		}
-		share = max(share, (restWeight[heavy]-capped)/rest)
-	}
-	return share
+func (s *weightSolver) isEligible(rank, m int32) bool {
+	return s.same || s.allowed[s.kind(rank)][m]
 }
 
 // minCapacity is the smallest capacity used, relative to the largest. It keeps loads finite; such a

@@ -60,7 +60,7 @@ func (s *weightSolver) findHop(from int32, before int, seen []bool, hops *[]hop,
 			continue // moving a weightless unit cannot satisfy a weight cap
 		}
 		lightest := int32(none)
-		kind := s.p.lanes[s.lane[rank]].kind(s.unit[rank])
+		kind := s.kind(rank)
 		for _, to := range s.p.kinds[kind].eligible {
 			*budget--
 			if *budget < 0 {

@@ -64,7 +64,7 @@ func (s *weightSolver) assignGreedily() {
 
 // loadLowerBound returns a cheap lower bound on the highest load.
 func (s *weightSolver) loadLowerBound() float64 {
-	return max(s.share, s.weight[0]/s.largestCapacity())
+	return max(s.evenShare, s.weight[0]/s.largestCapacity())
 }
 
 // highest returns the highest load of any member.
@@ -90,7 +90,7 @@ func (s *weightSolver) packHeavy(high float64) {
 		}
 	}
 	slices.SortStableFunc(members, func(l, r int32) int { return cmp.Compare(s.capacity[l], s.capacity[r]) })
-	heavy := sort.Search(len(s.weight), func(rank int) bool { return s.weight[rank] <= s.share*s.capacity[members[0]]/4 })
+	heavy := sort.Search(len(s.weight), func(rank int) bool { return s.weight[rank] <= s.evenShare*s.capacity[members[0]]/4 })
 	heavy = min(max(heavy, binpack.MaxItems), maxPackedUnits, len(s.weight))
 	best := make([]int32, heavy)
 	at := make([]int32, heavy)
@@ -119,7 +119,7 @@ func (s *weightSolver) packHeavy(high float64) {
 	}
 	search := s.packer(members, at)
 	found := false
-	for low := s.share; high > low*(1+1e-4); {
+	for low := s.evenShare; high > low*(1+1e-4); {
 		if middle := low + (high-low)/2; fits(middle, false) || fits(middle, true) || search(middle) {
 			high, found = middle, true
 			copy(best, at)
@@ -211,7 +211,7 @@ func (s *weightSolver) lighter(a, b int32, w float64) bool {
 func (r *receivers) take(rank int32) int32 {
 	s := r.s
 	if r.heaps == nil {
-		kind := s.p.lanes[s.lane[rank]].kind(s.unit[rank])
+		kind := s.kind(rank)
 		return s.choose(rank, s.p.kinds[kind].eligible)
 	}
 	// The previous unit increased one member's load, so restore that heap.
@@ -254,11 +254,11 @@ func (r *receivers) take(rank int32) int32 {
 			return best
 		}
 		// Some cap must be exceeded. Scan all members, because full ones have left the heaps.
-		return s.choose(rank, s.p.kinds[s.p.lanes[s.lane[rank]].kind(s.unit[rank])].eligible)
+		return s.choose(rank, s.p.kinds[s.kind(rank)].eligible)
 	}
-	if penalty := s.penalty(rank, best); penalty > 0 && s.weight[rank] <= s.share*s.capacity[best]/3 {
-		members, limit := r.used.members, s.share
-		near := min(s.share, s.load(best, 3*s.weight[rank]))
+	if penalty := s.penalty(rank, best); penalty > 0 && s.weight[rank] <= s.evenShare*s.capacity[best]/3 {
+		members, limit := r.used.members, s.evenShare
+		near := min(s.evenShare, s.load(best, 3*s.weight[rank]))
 		for _, start := range [...]int{0, int(rank) % len(members), int(rank*7) % len(members)} {
 			for i := start; i < min(len(members), start+heapCandidates) && penalty > 0; i++ {
 				m := members[i]
@@ -290,13 +290,13 @@ func (s *weightSolver) choose(rank int32, eligible []int32) int32 {
 		}
 	}
 	penalty := s.penalty(rank, best)
-	if penalty == 0 || w > s.share*s.capacity[best]/3 {
+	if penalty == 0 || w > s.share[best]*s.capacity[best]/3 {
 		return best
 	}
 	// Trade at most one unit's weight of balance for a lower penalty.
-	limit := min(s.share, s.load(best, 2*w))
+	limit := s.load(best, 2*w)
 	for _, m := range eligible {
-		if s.load(m, w) <= limit && s.fits(rank, m) == fits {
+		if s.load(m, w) <= min(limit, s.share[m]) && s.fits(rank, m) == fits {
 			if f := s.penalty(rank, m); f < penalty {
 				best, penalty = m, f
 			}

@@ -11,6 +11,7 @@ type localSearch struct {
 	*weightSolver
 	goal     float64 // allowed deviation from the fair share, as a fraction of it
 	edge     float64 // half the tolerance; becomes the goal after the first move
+	noise    float64 // the tolerance under a rule, until the first move; see exceedsNoise
 	freeOnly bool
 
 	givers    []int32   // members with units that may move
@@ -25,6 +26,9 @@ type localSearch struct {
 // the tolerance, so that the next small change causes no moves. It is idempotent.
 func (s *weightSolver) balanceLoads(tolerance float64, freeOnly bool) {
 	l := localSearch{weightSolver: s, goal: tolerance, edge: tolerance / 2, freeOnly: freeOnly}
+	if s.p.restricted && !freeOnly {
+		l.noise = tolerance
+	}
 	var all []int32
 	for m, participates := range s.participates {
 		if participates {
@@ -44,7 +48,8 @@ func (s *weightSolver) balanceLoads(tolerance float64, freeOnly bool) {
 	l.restart()
 	for len(l.high.members) > 0 {
 		heavy := l.high.members[0]
-		if !l.outside(heavy, l.low.members[0]) {
+		// Under a rule, shares differ, so the highest and lowest loads say nothing about the others.
+		if !s.p.restricted && !l.outside(heavy, l.low.members[0]) {
 			return // all members are within the tolerance
 		}
 		step := l.relieve(heavy)
@@ -58,6 +63,7 @@ func (s *weightSolver) balanceLoads(tolerance float64, freeOnly bool) {
 			l.do(step)
 			if l.goal != l.edge {
 				l.goal = l.edge
+				l.noise = 0
 				l.restart() // the goal is stricter now
 				break
 			}
@@ -77,7 +83,7 @@ func (l *localSearch) restart() {
 
 // outside reports whether either of the two members is outside the goal.
 func (l *localSearch) outside(heavy, light int32) bool {
-	return l.loads[heavy] > l.share*(1+l.goal) || l.loads[light] < l.share*(1-l.goal)
+	return l.loads[heavy] > l.share[heavy]*(1+l.goal) || l.loads[light] < l.share[light]*(1-l.goal)
 }
 
 // A step is a move, or a swap of two units.
@@ -152,19 +158,29 @@ func (l *localSearch) search(heavy int32, lights []int32, swaps bool, best *step
 	return best.member != none
 }
 
-// better reports whether moving weight from heavy to light gives a lower peak than best. If heavy
-// is within half the tolerance, the step must also raise the lower of the two loads.
-func (l *localSearch) better(heavy, light int32, weight float64, best *step) (peak float64, better bool) {
+// better reports whether heavy and light reach a lower peak than best by exchanging the weights give and
+// back. If heavy is within half the tolerance, the step must also raise the lower of the two loads.
+func (l *localSearch) better(heavy, light int32, give, back float64, best *step) (peak float64, better bool) {
+	weight := give - back
 	left := l.load(heavy, -weight)
 	peak = max(l.load(light, weight), left)
 	if peak >= best.peak {
 		return peak, false
 	}
-	withinTolerance := l.loads[heavy] <= l.share*(1+l.edge)
+	withinTolerance := l.loads[heavy] <= l.share[heavy]*(1+l.edge)
 	if withinTolerance && left <= l.loads[light] {
 		return peak, false
 	}
-	return peak, true
+	return peak, l.exceedsNoise(heavy, light, peak, give+back)
+}
+
+// exceedsNoise reports whether the two loads differ by more than noise, and whether a step relieves heavy by
+// more than the noise in the weight that it moves. A rule can leave a pool too few units to get within the
+// tolerance. Without this check, every small change of the weights would move them.
+func (l *localSearch) exceedsNoise(heavy, light int32, peak, moved float64) bool {
+	apart := l.loads[heavy] >= l.loads[light]*(1+l.noise)
+	gain := (l.loads[heavy] - peak) * l.capacity[heavy]
+	return apart && gain >= l.noise*moved
 }
 
 // equal returns the weight to move from heavy to light to equalize their loads.
@@ -182,7 +198,7 @@ func (l *localSearch) findMove(heavy, light int32, best *step) {
 	held, equal := l.held[heavy], l.equal(heavy, light)
 	middle := l.lighterThan(held, equal)
 	for i := middle - 1; i >= 0; i-- {
-		peak, better := l.better(heavy, light, l.weight[held[i]], best)
+		peak, better := l.better(heavy, light, l.weight[held[i]], 0, best)
 		if peak >= best.peak {
 			break // the remaining units are heavier
 		}
@@ -192,7 +208,7 @@ func (l *localSearch) findMove(heavy, light int32, best *step) {
 		}
 	}
 	for _, rank := range held[middle:] {
-		peak, better := l.better(heavy, light, l.weight[rank], best)
+		peak, better := l.better(heavy, light, l.weight[rank], 0, best)
 		if peak >= best.peak || l.weight[rank] == 0 {
 			break // the remaining units are lighter
 		}
@@ -242,7 +258,7 @@ func (l *localSearch) findSwap(heavy, light int32, best *step) {
 				continue
 			}
 			back := lights[j]
-			if peak, better := l.better(heavy, light, weight-l.weight[back], best); better && l.fitsInPlaceOf(rank, back, light) && l.fitsInPlaceOf(back, rank, heavy) {
+			if peak, better := l.better(heavy, light, weight, l.weight[back], best); better && l.fitsInPlaceOf(rank, back, light) && l.fitsInPlaceOf(back, rank, heavy) {
 				*best = step{peak, light, rank, back}
 			}
 		}

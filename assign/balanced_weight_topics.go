@@ -138,14 +138,14 @@ func (t *topicCounts) excessChange(s *weightSolver, give, to, back int32) int {
 	return n
 }
 
-// A band is the range of acceptable loads: the fair share plus or minus half the tolerance.
+// A band is the range of acceptable loads, as factors of the fair share: 1 plus or minus half the tolerance.
 type band struct{ low, high float64 }
 
 // keeps reports whether adding weight leaves the member's load inside the band, or no further
 // outside it.
 func (b band) keeps(s *weightSolver, m int32, more float64) bool {
 	after := s.load(m, more)
-	return after <= max(b.high, s.loads[m]) && after >= min(b.low, s.loads[m])
+	return after <= max(b.high*s.share[m], s.loads[m]) && after >= min(b.low*s.share[m], s.loads[m])
 }
 
 // canExchange reports whether eligibility, caps and the band allow moving give to member to in
@@ -178,10 +178,10 @@ type nearest struct {
 // exchangesFor returns the units of member to that could be swapped for give within the band.
 func (s *weightSolver) exchangesFor(b band, give, to int32) nearest {
 	from, w := s.at[give], s.weight[give]
-	highFrom := max(b.high, s.loads[from])*s.capacity[from] - s.totalWeight[from] + w
-	lowFrom := min(b.low, s.loads[from])*s.capacity[from] - s.totalWeight[from] + w
-	highTo := s.totalWeight[to] + w - min(b.low, s.loads[to])*s.capacity[to]
-	lowTo := s.totalWeight[to] + w - max(b.high, s.loads[to])*s.capacity[to]
+	highFrom := max(b.high*s.share[from], s.loads[from])*s.capacity[from] - s.totalWeight[from] + w
+	lowFrom := min(b.low*s.share[from], s.loads[from])*s.capacity[from] - s.totalWeight[from] + w
+	highTo := s.totalWeight[to] + w - min(b.low*s.share[to], s.loads[to])*s.capacity[to]
+	lowTo := s.totalWeight[to] + w - max(b.high*s.share[to], s.loads[to])*s.capacity[to]
 	slack := w * negligible // this is only a prefilter; canExchange is exact
 	held := s.held[to]
 	first := s.lighterThan(held, math.Nextafter(min(highFrom, highTo)+slack, math.Inf(1)))
@@ -226,7 +226,7 @@ func (s *weightSolver) balanceTopics(tolerance float64, owned bool) (changed boo
 	if t == nil {
 		return false
 	}
-	b := band{s.share * (1 - tolerance/2), s.share * (1 + tolerance/2)}
+	b := band{1 - tolerance/2, 1 + tolerance/2}
 	for group := range t.share {
 		for m := range s.capacity {
 			if t.room(s, int32(group), int32(m)) < 0 && s.reduceExcess(b, int32(group), int32(m), owned) {
@@ -256,7 +256,7 @@ func (s *weightSolver) reduceExcess(b band, group, m int32, owned bool) (changed
 // offload moves or swaps the unit to a member that has room for its topic or class.
 func (s *weightSolver) offload(b band, give, group int32, owned bool) bool {
 	from := s.at[give]
-	eligible := s.p.kinds[s.p.lanes[s.lane[give]].kind(s.unit[give])].eligible
+	eligible := s.p.kinds[s.kind(give)].eligible
 	start := (int(from) + int(give)) % len(eligible)
 	for i, seen := 0, 0; i < len(eligible) && seen < maxMembersTried; i++ {
 		to := eligible[(start+i)%len(eligible)]
@@ -288,7 +288,7 @@ func (s *weightSolver) improveRacks(tolerance float64) (changed bool) {
 	if s.racks == nil {
 		return false
 	}
-	b := band{s.share * (1 - tolerance/2), s.share * (1 + tolerance/2)}
+	b := band{1 - tolerance/2, 1 + tolerance/2}
 	byRack := make([][]int32, s.racks.count)
 	for m, rack := range s.racks.ofMember {
 		if rack != unassigned && s.participates[m] {

@@ -30,6 +30,12 @@ type Candidate struct {
 // balance and MaxMoves; use [LimitMoves] to pace the moves that it requires. If
 // it conflicts for co-partitioned topics, the alphabetically first topic wins.
 //
+// With weights, balance is judged by what the rule allows. A member's fair share
+// (see [Balanced.Tolerance]) is its load in the most even distribution that
+// follows the rule, so an idle canary does not make the others look overloaded.
+// Owned partitions also stay unless two members' loads differ by Tolerance, and a
+// move or swap between them gains Tolerance times the weight that it moves.
+//
 // A rule is no guarantee of isolation. If it accepts nobody, the partition goes
 // to a member that it rejected, and [Plan.Unmet] lists that with
 // [ConstraintPrefer]. A leader's fallback plan ignores the rule.
@@ -42,6 +48,9 @@ type Candidate struct {
 func Prefer(name string, rule func(Candidate) bool) Balanced {
 	return Balanced{ProtocolName: name, rule: rule}
 }
+
+// HasRule reports whether b is the result of [Prefer] with a rule that is not nil.
+func (b Balanced) HasRule() bool { return b.rule != nil }
 
 // applyRule restricts each unit to the eligible members that b's rule accepts.
 func (p *problem) applyRule(b *Balanced) {
@@ -66,6 +75,7 @@ func (p *problem) applyRule(b *Balanced) {
 					p.reportUnmet(t, u, ConstraintPrefer, reason)
 				} else if len(accepted) < len(eligible) {
 					l.setKind(u, kinds.of(accepted))
+					p.restricted = true
 				}
 			}
 		}
