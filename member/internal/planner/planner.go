@@ -65,16 +65,26 @@ type Config struct {
 
 // A Planner holds the state that outlasts a rebalance.
 type Planner struct {
-	cfg                             Config
-	weights, load, assignor, onPlan *safecall.Guard
-	counts                          partitionCounts
-	retries                         retryBackoff // used only by kgo's group goroutine
+	cfg                                     Config
+	weights, load, assignor, onPlan, dryRun *safecall.Guard
+	ruleInUse                               chan struct{} // a lock, because a rule need not be safe for concurrent use
+	counts                                  partitionCounts
+	retries                                 retryBackoff // used only by kgo's group goroutine
+	warnedAboutRacks                        bool         // likewise
 }
 
 // New returns a planner.
 func New(cfg Config) *Planner {
 	guard := func(name string) *safecall.Guard { return safecall.NewGuard(name, cfg.Panicked) }
-	return &Planner{cfg: cfg, weights: guard(cfg.WeightsName), load: guard(cfg.WeightsName), assignor: guard("the assignor"), onPlan: guard("OnPlan")}
+	return &Planner{
+		cfg:       cfg,
+		weights:   guard(cfg.WeightsName),
+		load:      guard(cfg.WeightsName),
+		assignor:  guard("the assignor"),
+		onPlan:    guard("OnPlan"),
+		dryRun:    guard("the assignor"),
+		ruleInUse: make(chan struct{}, 1),
+	}
 }
 
 // timeout returns how long user code may take in one rebalance. The coordinator evicts a leader that has

@@ -164,6 +164,7 @@ func (r *Rebalance) BalanceOrError(partitions map[string]int32) (kgo.IntoSyncAss
 	began := time.Now()
 	previous := r.in.Previous
 	r.describeTopics(r.currentCounts(partitions))
+	r.checkRacks()
 	r.causes = r.findCauses(previous)
 	r.in.Unrevoked = r.in.Unrevoked || r.missedPlan(previous)
 

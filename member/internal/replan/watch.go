@@ -64,3 +64,41 @@ func Imbalance(g assign.Group, plan assign.Plan) float64 {
 	}
 	return stats.MaxLoad / stats.LowerBound
 }
+
+// Relief returns the largest factor by which next lowers a member's load, or 1. Load that only changes places is
+// no relief, so the member's new load counts as at least that of each member that takes a partition from it.
+//
+// It replaces Imbalance under a placement rule, which can put the lower bound out of reach.
+func Relief(g assign.Group, current, next assign.Assignment) float64 {
+	before := memberLoads(g, current)
+	after := memberLoads(g, next)
+	peaks := make(map[string]float64)
+	for _, move := range assign.Diff(current, next) {
+		peaks[move.From] = max(peaks[move.From], after[move.From], after[move.To])
+	}
+	relief := 1.0
+	for id, peak := range peaks {
+		if peak > 0 && before[id] > peak {
+			relief = max(relief, before[id]/peak)
+		}
+	}
+	return relief
+}
+
+func memberLoads(g assign.Group, a assign.Assignment) map[string]float64 {
+	weights := make(map[string][]float64, len(g.Topics))
+	for _, t := range g.Topics {
+		weights[t.Name] = t.EffectiveWeights()
+	}
+	loads := make(map[string]float64, len(g.Members))
+	for _, m := range g.Members {
+		total := 0.0
+		for _, tp := range a[m.ID] {
+			for _, p := range tp.Partitions {
+				total += weights[tp.Topic][p]
+			}
+		}
+		loads[m.ID] = total / m.EffectiveCapacity()
+	}
+	return loads
+}

@@ -59,3 +59,31 @@ func TestImbalanceIsRelativeToTheLowerBound(t *testing.T) {
 		t.Errorf("got %v without any weight, want 1", got)
 	}
 }
+
+func TestReliefComparesAMemberWithThoseThatRelieveIt(t *testing.T) {
+	g := assign.Group{
+		Members: []assign.Member{{ID: "a"}, {ID: "b"}, {ID: "c", Capacity: 4}},
+		Topics:  []assign.Topic{{Name: "t", Partitions: 3, Weights: []float64{1, 2, 80}}},
+	}
+	owning := func(owners string) assign.Assignment {
+		plan := assign.NewPlan(g)
+		for p, id := range owners {
+			plan.Give(string(id), "t", int32(p))
+		}
+		return plan.Assignment
+	}
+	for _, c := range []struct {
+		current, next string
+		want          float64
+	}{
+		{"aac", "aac", 1},
+		{"aac", "abc", 1.5}, // although c has the highest load
+		{"aac", "bac", 1.5},
+		{"aac", "bbc", 1},
+		{"aab", "aac", 4},
+	} {
+		if got := Relief(g, owning(c.current), owning(c.next)); got != c.want {
+			t.Errorf("from %s to %s: got %v, want %v", c.current, c.next, got, c.want)
+		}
+	}
+}
