@@ -26,14 +26,16 @@ type topic struct {
 // It is safe for concurrent use.
 type cache struct {
 	newState func(key) state
-	// retention is how long a loaded copy stays, and is refreshed, after it was last needed. A standby that
-	// moves thus covers its partition while its successor loads.
+	// retention is how long a loaded copy stays, and is refreshed, after it was last needed, because its
+	// partition may return. A kept copy stays until the leader releases it.
 	retention time.Duration
 	logger    *slog.Logger
 
 	mu       sync.Mutex
 	topics   map[string]topic
 	standbys []int32
+	kept     []int32
+	keptAt   time.Time // when kept was last set or found overdue
 	entries  map[key]*entry
 	closed   bool
 }
@@ -64,6 +66,25 @@ func (c *cache) setStandbys(numbers []int32) {
 	defer c.mu.Unlock()
 	c.standbys = numbers
 	c.renewStandbysLocked(time.Now())
+}
+
+// setKept exempts loaded copies from expiry, until the next call.
+func (c *cache) setKept(numbers []int32) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.kept = numbers
+	c.keptAt = time.Now()
+}
+
+// takeOverdue returns the kept numbers, once for each retention period that passes without a new plan.
+func (c *cache) takeOverdue() []int32 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.keptAt) < c.retention {
+		return nil
+	}
+	c.keptAt = time.Now()
+	return c.kept
 }
 
 // open lends a partition's state to a handler, once it is loaded. RunPartitions has at most one handler per
@@ -103,11 +124,11 @@ func (c *cache) sweep() {
 	c.renewStandbysLocked(now)
 	c.mu.Unlock()
 
-	c.drop(func(e *entry) bool {
+	c.drop(func(k key, e *entry) bool {
 		if e.replica.currentStage() == loading {
 			return e.needed.Before(now)
 		}
-		return now.Sub(e.needed) > c.retention
+		return now.Sub(e.needed) > c.retention && !slices.Contains(c.kept, k.Number)
 	})
 }
 
@@ -116,14 +137,15 @@ func (c *cache) close() {
 	c.mu.Lock()
 	c.closed = true
 	c.mu.Unlock()
-	c.drop(func(*entry) bool { return true })
+	c.drop(func(key, *entry) bool { return true })
 }
 
-func (c *cache) drop(expired func(*entry) bool) {
+// drop calls expired with the lock held.
+func (c *cache) drop(expired func(key, *entry) bool) {
 	var dropped []*replica
 	c.mu.Lock()
 	for k, e := range c.entries {
-		if !e.borrowed && expired(e) {
+		if !e.borrowed && expired(k, e) {
 			delete(c.entries, k)
 			dropped = append(dropped, e.replica)
 		}
@@ -144,7 +166,7 @@ func (c *cache) report() report {
 		stages[k] = e.replica.currentStage()
 		consumed[k.Number] = consumed[k.Number] || stages[k] == active
 	}
-	r := report{Standbys: c.standbys}
+	r := report{Standbys: c.standbys, Kept: c.kept}
 	for _, number := range slices.Sorted(maps.Keys(consumed)) {
 		keys := c.keysLocked(number)
 		incomplete := len(keys) == 0 || slices.ContainsFunc(keys, func(k key) bool { return stages[k] != loaded })

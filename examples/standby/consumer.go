@@ -91,6 +91,7 @@ func (c *consumer) run(ctx context.Context) error {
 		for background.Err() == nil {
 			c.updateTopics(background)
 			c.cache.sweep()
+			c.checkReplacements()
 			_ = sleep(background, sweepInterval) // the loop checks the context
 		}
 	})
@@ -120,12 +121,21 @@ func (c *consumer) updateTopics(ctx context.Context) {
 	}
 }
 
+// checkReplacements requests a rebalance for kept copies, because only then does the leader learn what is loaded.
+func (c *consumer) checkReplacements() {
+	if numbers := c.cache.takeOverdue(); len(numbers) > 0 {
+		c.logger.Info("keeping copies until their replacements are loaded", "partitions", numbers)
+		c.requestReplan("checking whether new standbys are loaded")
+	}
+}
+
 func (c *consumer) onAssigned(e member.Event) {
-	standbys, err := decodeStandbys(e.Data)
+	planned, err := decodeReport(e.Data)
 	if err != nil {
 		c.logger.Warn("the leader assigned no standbys; deploy this version on all members", "err", err)
 	}
-	c.cache.setStandbys(standbys)
+	c.cache.setKept(planned.Kept)
+	c.cache.setStandbys(planned.Standbys)
 
 	// A restarted static member gets its partitions back without a rebalance, but has lost their state.
 	if !c.joined && len(e.Assigned) > 0 {

@@ -152,6 +152,36 @@ func TestStandbysSpreadInAScaleOut(t *testing.T) {
 	})
 }
 
+func TestStandbysOutlastAStuckRollout(t *testing.T) {
+	inGroup(t, 6, orders, func(g *testGroup) {
+		g.boot(2)
+		stuck := g.start("new", "")
+		stuck.broken.Store(true)
+		requireCovered := func() {
+			if n := g.uncovered(); n > 0 {
+				g.t.Fatalf("%d partitions have one copy, want each copy to stay until its replacement is loaded", n)
+			}
+		}
+		g.run(settleTime, requireCovered)
+		g.t.Logf("while stuck: %d rebalances", g.take().rebalances)
+		stuck.broken.Store(false)
+		g.run(2*settleTime, requireCovered)
+		g.requireSettled(inWarmMove)
+	})
+}
+
+// A member without partitions has no warm-up whose end would tell the leader that it has loaded its standbys.
+func TestStandbyThatWasReplacedIsDropped(t *testing.T) {
+	inGroup(t, 1, orders, func(g *testGroup) {
+		g.boot(2, "a")
+		g.start("remote", "b")
+		g.run(settleTime)
+		if got := g.requireSettled(inWarmMove); got.rebalances != 2 {
+			g.t.Errorf("got %d rebalances, want one for the join and one that releases the copy", got.rebalances)
+		}
+	})
+}
+
 func TestStandbyTakesOverWhileItDrains(t *testing.T) {
 	inGroup(t, 6, orders, func(g *testGroup) {
 		g.boot(2)
@@ -332,7 +362,7 @@ func TestStandbysRejectUnsupportedSettings(t *testing.T) {
 // The member starts to join before member.New returns.
 func TestStandbyHooksDoNotNeedTheMember(t *testing.T) {
 	c := &consumer{cache: newCache(nil, time.Minute, slog.Default()), replans: make(chan string, 1)}
-	c.onAssigned(member.Event{Data: encodeStandbys(nil), Assigned: []assign.TopicPartitions{{Topic: "orders", Partitions: []int32{0}}}})
+	c.onAssigned(member.Event{Data: report{}.encode(), Assigned: []assign.TopicPartitions{{Topic: "orders", Partitions: []int32{0}}}})
 	if len(c.replans) != 1 {
 		t.Error("no rebalance is requested, want one")
 	}

@@ -61,7 +61,8 @@ type pod struct {
 	stop       context.CancelFunc
 	done       chan struct{}
 	dead       atomic.Bool
-	conns      []net.Conn // guarded by the group's lock
+	broken     atomic.Bool // it cannot read the store
+	conns      []net.Conn  // guarded by the group's lock
 }
 
 func inGroup(t *testing.T, partitions int32, topics []string, f func(*testGroup)) {
@@ -281,7 +282,7 @@ func (s *testState) access(ctx context.Context, d time.Duration, f func(stored *
 	if err := sleep(ctx, d); err != nil {
 		return err
 	}
-	if s.pod.dead.Load() {
+	if s.pod.dead.Load() || s.pod.broken.Load() {
 		return errUnreachable
 	}
 	g := s.group

@@ -14,11 +14,14 @@ const (
 
 // A report is a member's JoinData. Its lists hold partition numbers, each of which stands for that partition of
 // all topics. The reports are all that a leader needs, so a new leader continues where the last one stopped.
+//
+// A member's Plan.Data is a report with only Standbys and Kept.
 type report struct {
 	Version  int     `json:"standbyVersion"`
 	Active   []int32 `json:"active,omitempty"`   // the member consumes them
 	Loaded   []int32 `json:"loaded,omitempty"`   // it could start them without a load
 	Standbys []int32 `json:"standbys,omitempty"` // the last plan's list, whether loaded or not
+	Kept     []int32 `json:"kept,omitempty"`     // the last plan's list of copies whose replacement is not loaded
 }
 
 func (r report) encode() []byte {
@@ -36,14 +39,4 @@ func decodeReport(data []byte) (report, error) {
 		return report{}, fmt.Errorf("the standby data has version %d, not %d", r.Version, formatVersion)
 	}
 	return r, nil
-}
-
-// encodeStandbys returns a member's Plan.Data, which is a report with only Standbys.
-func encodeStandbys(numbers []int32) []byte {
-	return report{Standbys: numbers}.encode()
-}
-
-func decodeStandbys(data []byte) ([]int32, error) {
-	r, err := decodeReport(data)
-	return r.Standbys, err
 }

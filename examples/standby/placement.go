@@ -19,6 +19,7 @@ func place(group assign.Group, proposed assign.Plan, limit int) (plan assign.Pla
 	postponeColdMoves(&plan, units)
 	plan.Assignment.Sort()
 	chooseStandbys(units, nodes, limit)
+	keepReplacedCopies(units, nodes)
 
 	standbys := make(map[*node][]int32)
 	for _, u := range units {
@@ -30,7 +31,7 @@ func place(group assign.Group, proposed assign.Plan, limit int) (plan assign.Pla
 	}
 	plan.Data = make(map[string][]byte)
 	for _, n := range nodes {
-		plan.Data[n.ID] = encodeStandbys(standbys[n])
+		plan.Data[n.ID] = report{Standbys: standbys[n], Kept: n.kept}.encode()
 	}
 	return plan, uncovered
 }
@@ -38,11 +39,12 @@ func place(group assign.Group, proposed assign.Plan, limit int) (plan assign.Pla
 // A node is a member with its report.
 type node struct {
 	assign.Member
-	reported                   bool
-	active, loaded, wasStandby map[int32]bool // by partition number
+	reported                            bool
+	active, loaded, wasStandby, wasKept map[int32]bool // by partition number
 
 	standbys int           // in the new plan
 	covers   map[*node]int // those standbys, by owner
+	kept     []int32       // see keepReplacedCopies
 }
 
 func readNodes(group assign.Group) []*node {
@@ -56,12 +58,14 @@ func readNodes(group assign.Group) []*node {
 		}
 		nodes = append(nodes, &node{
 			Member: m, reported: err == nil, covers: make(map[*node]int),
-			active: setOf(r.Active), loaded: setOf(r.Loaded), wasStandby: setOf(r.Standbys),
+			active: setOf(r.Active), loaded: setOf(r.Loaded), wasStandby: setOf(r.Standbys), wasKept: setOf(r.Kept),
 		})
 	}
 	slices.SortFunc(nodes, func(a, b *node) int { return cmp.Compare(a.ID, b.ID) })
 	return nodes
 }
+
+func (n *node) hasCopy(number int32) bool { return n.active[number] || n.loaded[number] }
 
 func (n *node) canOwn(u *unit) bool {
 	refuses := slices.ContainsFunc(n.Refused, func(refused assign.TopicPartitions) bool {
@@ -180,7 +184,7 @@ func chooseStandbys(units []*unit, nodes []*node, limit int) {
 		}
 	}
 	reuse(func(n *node, number int32) bool { return n.wasStandby[number] })
-	reuse(func(n *node, number int32) bool { return n.active[number] || n.loaded[number] })
+	reuse((*node).hasCopy)
 
 	// Each step adds a standby or makes the counts more even, so the loop ends.
 	for changed := true; changed; {
@@ -220,6 +224,28 @@ func leastBusy(u *unit) *node {
 	return slices.MinFunc(u.candidates, func(a, b *node) int {
 		return cmp.Or(cmp.Compare(a.standbys, b.standbys), cmp.Compare(a.covers[u.owner], b.covers[u.owner]))
 	})
+}
+
+// keepReplacedCopies tells members to keep their copies of a unit until its owner and its standby have both loaded
+// it. A release that cannot load state thus removes no standby.
+func keepReplacedCopies(units []*unit, nodes []*node) {
+	for _, u := range units {
+		if u.standby == nil {
+			continue
+		}
+		if u.owner.hasCopy(u.number) && u.standby.hasCopy(u.number) {
+			continue
+		}
+		for _, n := range nodes {
+			replaced := n != u.owner && n != u.standby
+			// A copy is not reported as loaded while the store is unavailable.
+			mayHaveCopy := n.hasCopy(u.number) || n.wasStandby[u.number] || n.wasKept[u.number]
+			fitsIntoData := n.standbys+len(n.kept) < maxStandbys
+			if replaced && mayHaveCopy && fitsIntoData {
+				n.kept = append(n.kept, u.number)
+			}
+		}
+	}
 }
 
 func filter(nodes []*node, match func(*node) bool) []*node {

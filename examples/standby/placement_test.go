@@ -56,6 +56,9 @@ func TestPlacementCoversEveryPartitionAndStaysPut(t *testing.T) {
 			return plan, errors.New("owners changed without a loaded copy, want the assignor's plan")
 		}
 		again, _ := place(withReports(group, plan), proposed, maxStandbys)
+		for _, m := range group.Members { // everything is loaded by then, so no copy is kept
+			plan.Data[m.ID] = report{Standbys: standbysOf(plan, m.ID)}.encode()
+		}
 		if !maps.EqualFunc(plan.Data, again.Data, bytes.Equal) {
 			return plan, fmt.Errorf("got %s in the next plan, want %s", again.Data, plan.Data)
 		}
@@ -80,8 +83,8 @@ func withReports(group assign.Group, plan assign.Plan) assign.Group {
 }
 
 func standbysOf(plan assign.Plan, id string) []int32 {
-	numbers, _ := decodeStandbys(plan.Data[id]) // none without data
-	return numbers
+	planned, _ := decodeReport(plan.Data[id]) // none without data
+	return planned.Standbys
 }
 
 func checkStandbys(group assign.Group, plan assign.Plan) error {
@@ -186,7 +189,8 @@ func TestPlacementReusesCopies(t *testing.T) {
 }
 
 func TestPlacementFitsIntoPlanData(t *testing.T) {
-	if got := len(encodeStandbys(slices.Repeat([]int32{9_999_999}, maxStandbys))); got > 2<<10 {
+	longest := slices.Repeat([]int32{9_999_999}, maxStandbys)
+	if got := len(report{Standbys: longest[1:], Kept: longest[:1]}.encode()); got > 2<<10 {
 		t.Errorf("the longest list has %d bytes, want at most 2 KiB", got)
 	}
 	group := withReports(assign.Group{
