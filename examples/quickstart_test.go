@@ -50,3 +50,21 @@ func TestReadmeShowsQuickstart(t *testing.T) {
 		t.Errorf("the sample in README.md is\n%s\nwant the body of run in quickstart/main.go:\n%s", got, want)
 	}
 }
+
+// TestCanaryRollsOutAndBack deploys a copy of the sample.
+func TestReadmeShowsTheCanaryThatIsTested(t *testing.T) {
+	sample := regexp.MustCompile(`(?s)canary := assign\.Prefer.*?"TRACK"`)
+	read := func(path string) string {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return strings.ReplaceAll(sample.FindString(string(text)), "\t", "")
+	}
+	want := read("../member/scenarios/canary_test.go")
+	for _, page := range []string{"../README.md", "../docs/library/custom-assignors.md"} {
+		if got := read(page); got == "" || got != want {
+			t.Errorf("the canary in %s is\n%s\nwant the tested sample:\n%s", page, got, want)
+		}
+	}
+}

@@ -1,5 +1,6 @@
 // Command canary limits a new version to a small share of the load: the group leader assigns at most
-// one partition to each member that has the canary label.
+// one partition to each member that has the canary label. It shows how OnPlan edits a plan. To add a canary
+// to a running group, start from the placement rule in examples/quickstart.
 package main
 
 import (

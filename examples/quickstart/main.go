@@ -36,11 +36,12 @@ func run(ctx context.Context, brokers []string) error {
 		Client: []kgo.Opt{kgo.SeedBrokers(brokers...)},
 	}
 
-	// A canary gets only partition 0. The rest stays balanced, with few moves.
+	// While a stable member runs, a canary gets at most partition 0.
 	canary := assign.Prefer("canary", func(c assign.Candidate) bool {
 		return c.Member.Labels["track"] != "canary" || c.Partition == 0
 	})
-	config.Protocols = []member.Protocol{{Assignor: canary}}
+	// List the group's current assignor second, so that you can roll out and back.
+	config.Protocols = []member.Protocol{{Assignor: canary}, {Assignor: assign.CooperativeSticky()}}
 	config.Traits.Labels = map[string]string{"track": os.Getenv("TRACK")}
 
 	// Lead runs on one member at a time.
