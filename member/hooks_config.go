@@ -243,6 +243,10 @@ type LoadPolicy struct {
 	// default, 1.25, means that the busiest member has 25% more load than it
 	// would in an ideal assignment. The ratio that is compared with Imbalance is
 	// MaxLoad / LowerBound in [assign.Stats], so 1 is perfectly even.
+	//
+	// If the assignor is the result of [assign.Prefer], also inside LimitMoves, each
+	// check runs it without a rebalance. The ratio is then the largest factor by
+	// which its plan would lower a member's load.
 	Imbalance float64
 
 	// Looks is how many consecutive checks must find the load uneven before the

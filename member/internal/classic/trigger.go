@@ -167,7 +167,7 @@ func (g *Group) watchLoad(t *term, s kgox.Settings) {
 		if r == nil || !r.IsComplete() {
 			continue // another assignment is about to follow
 		}
-		group, err := g.planner.Reweigh(ctx, r, s)
+		load, err := g.planner.CheckLoad(ctx, r, s)
 		if err != nil {
 			err = fmt.Errorf("cannot determine the load: %w", err)
 		}
@@ -179,11 +179,8 @@ func (g *Group) watchLoad(t *term, s kgox.Settings) {
 			return
 		case err != nil:
 			t.Emit(events.Event{Kind: events.LoadUnknown, Err: err})
-		default:
-			imbalance := replan.Imbalance(group, r.Sent())
-			if watch.Check(imbalance, r.Sent().Assignment) {
-				g.replanForLoad(fmt.Sprintf("the highest member load is %.2f times the lower bound", imbalance))
-			}
+		case watch.Check(load.Imbalance, r.Sent().Assignment):
+			g.replanForLoad(load.Reason)
 		}
 	}
 }
