@@ -33,6 +33,10 @@ const (
 	// It stays in that state if the previous process was the leader, so the retries are few.
 	completingRetries = 10
 	completingBackoff = 100 * time.Millisecond
+
+	// restartDelay is the time that a restarted leader has to start its partitions before it rebalances.
+	// The group has no term meanwhile, so a slow start does not extend it.
+	restartDelay = time.Second
 )
 
 // A staticJoin is a JoinGroup of a static member that has no member id, and so may replace a previous
@@ -164,4 +168,13 @@ func (j *staticJoin) finish(protocol groupmeta.Protocol, assigned map[string][]i
 		return "a static member may have restarted with a different subscription"
 	}
 	return ""
+}
+
+// startsPartitionsFirst reports whether the rebalance that the member owes after s should wait for restartDelay.
+// A rebalance can wait a whole session for an absent static member. A cooperative member consumes meanwhile, but
+// only those partitions whose offsets kgo had fetched before it rejoined.
+func (j *staticJoin) startsPartitionsFirst(s syncResult) bool {
+	mayHaveRestarted := j.previous != nil || j.rebalancing || j.unknown
+	keepsPartitions := s.protocol.Cooperative && len(groupmeta.List(s.Partitions)) > 0
+	return mayHaveRestarted && keepsPartitions && s.outdated == ""
 }

@@ -58,6 +58,10 @@ func (g *Group) synced(s syncResult) {
 		g.trigger.addReason(s.outdated)
 		rejoin = true
 	}
+	delayed := rejoin && g.static.startsPartitionsFirst(s)
+	if delayed {
+		g.triggerLocked(restartDelay, "")
+	}
 	if rejoin && client == nil {
 		g.trigger.atAttach = true
 	}
@@ -91,7 +95,7 @@ func (g *Group) synced(s syncResult) {
 	if started != nil {
 		g.runTerm(started)
 	}
-	if rejoin && client != nil {
+	if rejoin && !delayed && client != nil {
 		client.ForceRebalance()
 	}
 }
