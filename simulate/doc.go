@@ -153,6 +153,7 @@
 // Every 120 session timeouts, the faults stop for longer, and the group must become idle. Rebalances must end
 // within 2 min (5 min with TIMEOUTS=usual). All records must be committed, and either handled or dead-lettered.
 // Every member must be ready, with no error and no lag, unless it is a standby whose only startups have failed.
+// While the group has a KIP-848 member, each member with Lead must report ErrLeaderless, and no other error.
 // Its State and Health must agree with its term, its partitions and the protocol of the group.
 // It must also have received its own JoinData back from OnPlan.
 // No handler may be open for a partition that its member does not own, so an endless warm-up fails the run.

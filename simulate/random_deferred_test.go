@@ -151,8 +151,11 @@ func (w *randomRun) forget(ctx context.Context, p *runProcess) error {
 	deadline := overdue.Add(w.rebalance) // a partition that is being revoked is not blocked, but its Acks end
 	mustReport := !w.pauses              // an earlier record may wait for Resume
 	for !w.calm && Work(w.session/5)(ctx, nil) == nil {
-		if time.Now().After(overdue) && p.member.Health().Err != nil {
-			mustReport = false
+		if time.Now().After(overdue) {
+			err := p.member.Health().Err
+			if err != nil && !isOnlyLeaderless(err) {
+				mustReport = false
+			}
 		}
 		if mustReport && time.Now().After(deadline) {
 			w.t.Errorf("the health of %s is %q with a forgotten Ack, want an error", p.host.Name, p.member.Health())

@@ -2,7 +2,10 @@
 
 package simulate
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // patience is how long a ready member may leave a record waiting once faults have stopped. It covers a
 // request that times out, or a retry delay followed by BatchWait.
@@ -52,12 +55,20 @@ func (w *randomRun) watch(d time.Duration) {
 	}
 }
 
-// checkHealthy requires every member of an idle group to be ready, with no error and no lag.
+// checkHealthy requires every member of an idle group to be ready, with no lag. The only error is that of a
+// member whose Lead cannot run, because the group has a KIP-848 member.
 func (w *randomRun) checkHealthy() {
+	converted := slices.ContainsFunc(w.processes, usesKIP848)
 	for _, p := range w.processes {
 		health := p.member.Health()
 		neverWorked := w.isFailedStandby(p, health) || p.hasOnlyFailed(health)
-		if (!health.Ready() || health.Err != nil) && !neverWorked {
+		switch {
+		case neverWorked:
+		case converted && p.canLead():
+			if !health.Ready() || !isOnlyLeaderless(health.Err) {
+				w.t.Errorf("the health of %s in the idle group is %q, want ready with only ErrLeaderless", p.host.Name, health)
+			}
+		case !health.Ready() || health.Err != nil:
 			w.t.Errorf("the health of %s in the idle group is %q, want ready without an error", p.host.Name, health)
 		}
 		for _, status := range p.member.Partitions() {

@@ -1,6 +1,9 @@
 package membership
 
-import "sync"
+import (
+	"sync"
+	"time"
+)
 
 // A Protocol combines the requests that a member sends with the type of its group.
 type Protocol int
@@ -61,6 +64,7 @@ func (s State) AssignedByBroker() bool { return s.Protocol != Consumer && s.Join
 type Tracker struct {
 	mu    sync.Mutex
 	state State
+	since time.Time // when state.Protocol last changed
 }
 
 // State returns the current state.
@@ -73,7 +77,21 @@ func (t *Tracker) State() State {
 func (t *Tracker) update(change func(*State)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	before := t.state.Protocol
 	change(&t.state)
+	if t.state.Protocol != before {
+		t.since = time.Now()
+	}
+}
+
+// ConvertedFor returns for how long the protocol has been Converted, or 0 if it is not.
+func (t *Tracker) ConvertedFor() time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.state.Protocol != Converted {
+		return 0
+	}
+	return time.Since(t.since)
 }
 
 // UseConsumerProtocol records a KIP-848 heartbeat, and reports whether the protocol has changed.

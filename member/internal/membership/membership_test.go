@@ -1,6 +1,10 @@
 package membership
 
-import "testing"
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
 
 // rebalance records a whole classic rebalance.
 func rebalance(t *Tracker, generation int32, serverSide bool) (downgraded bool) {
@@ -56,4 +60,27 @@ func TestStateFollowsAFallbackAndAConversion(t *testing.T) {
 	if got := tracker.State(); got.Synced.Generation != 1 || got.Highest != 9 {
 		t.Errorf("got %+v, want generation 1, and 9 as the highest", got)
 	}
+}
+
+func TestConversionIsTimedAcrossRebalances(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var tracker Tracker
+		for i, step := range []struct {
+			do   func()
+			want time.Duration // a second later
+		}{
+			{func() { rebalance(&tracker, 1, false) }, 0},
+			{func() { tracker.SetGroupType(true) }, time.Second},
+			{func() { rebalance(&tracker, 2, true) }, 2 * time.Second},
+			{func() { tracker.SetGroupType(false) }, 0},
+			{func() { rebalance(&tracker, 3, true) }, time.Second},
+			{func() { tracker.UseConsumerProtocol() }, 0},
+		} {
+			step.do()
+			time.Sleep(time.Second)
+			if got := tracker.ConvertedFor(); got != step.want {
+				t.Errorf("step %d: got %s, want %s", i, got, step.want)
+			}
+		}
+	})
 }
