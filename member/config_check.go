@@ -182,7 +182,7 @@ var ownedOptions = map[string]string{
 	"DisableAutoCommit":           "remove it; the member commits handled records itself",
 	"AutoCommitMarks":             "remove it; the member commits handled records itself",
 	"AutoCommitInterval":          "set Config.CommitInterval",
-	"AutoCommitCallback":          "use Config.OnEvent",
+	"AutoCommitCallback":          "use Member.Partitions for committed offsets, and Config.OnEvent for failed commits",
 	"GreedyAutoCommit":            "remove it; the member commits handled records itself",
 	"TransactionalID":             "use transact.Run, which sets one per partition",
 }
