@@ -76,13 +76,28 @@ func (c *Committer) send(ctx context.Context, parts []Partition, offsets map[Par
 		if c.isOutdated(as, err) {
 			return fmt.Errorf("%w: %s", errRebalancing, err.Error()) // the code alone would mean an eviction
 		}
-		if c.membership().Protocol != membership.Consumer && request.IsOutOfGroup(err) {
+		c.reportRejection(as.Member, err) // before the rejoin, for which an eager member would drain gracefully
+		if request.IsOutOfGroup(err) && c.isClassicMember(as.Member) {
 			c.client.ForceRebalance() // so that the member learns of its eviction before the next heartbeat
 		}
 		first = cmp.Or(first, err)
 		parts = parts[n:]
 	}
 	return first
+}
+
+// isClassicMember reports whether the member uses the classic protocol, and still has the given ID. A late
+// response for a former ID says nothing about the current membership.
+func (c *Committer) isClassicMember(id string) bool {
+	current, _ := c.client.GroupMetadata()
+	return id == current && c.membership().Protocol != membership.Consumer
+}
+
+// reportRejection calls Config.Rejected if the result of a commit proves that the member is out of the group.
+func (c *Committer) reportRejection(member string, result error) {
+	if c.cfg.Rejected != nil && lease.ProvesLoss(result) && c.isClassicMember(member) {
+		c.cfg.Rejected(member, fmt.Errorf("%w: the coordinator rejected a commit: %w", lease.ErrLost, result))
+	}
 }
 
 // withoutRecreated omits the partitions whose topic has another ID by now. A broker that commits by name

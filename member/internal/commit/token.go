@@ -190,6 +190,7 @@ func (c *Committer) rewriteMetadata(t *leadership.Term, owned func() (int32, []a
 	resp, err := req.RequestWith(ctx, c.cfg.Channel.Coordinator(channel.Normal))
 	if err == nil {
 		err = singleResult(resp)
+		c.reportRejection(member, err)
 	}
 	return err == nil, request.IsRejected(err)
 }

@@ -148,13 +148,18 @@ func (c Classic) newRequest(member string, generation int32) *kmsg.HeartbeatRequ
 
 func errorCode(resp channel.Response) int16 { return resp.Response.(*kmsg.HeartbeatResponse).ErrorCode }
 
+// ProvesLoss reports whether the error of a classic heartbeat or commit shows that its member ID is not in the group.
+func ProvesLoss(err error) bool {
+	return errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.FencedInstanceID)
+}
+
 // heartbeatResult classifies the error code of a Heartbeat response.
 func heartbeatResult(code int16, generation int32) error {
 	err := kerr.ErrorForCode(code)
 	switch {
 	case errors.Is(err, kerr.RebalanceInProgress):
 		return RebalancingIn(generation)
-	case errors.Is(err, kerr.UnknownMemberID), errors.Is(err, kerr.FencedInstanceID):
+	case ProvesLoss(err):
 		return fmt.Errorf("%w: %w", ErrLost, err)
 	}
 	// ILLEGAL_GENERATION proves nothing, because the JoinGroup response with the new generation may
