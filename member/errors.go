@@ -33,7 +33,8 @@ var (
 	// ErrLeaderless means that a member using the KIP-848 protocol joined. The
 	// group switched to server-side assignment, and so has no leader. If the
 	// leader rejoins before it has learned of the switch, the error is
-	// [ErrSuperseded] instead.
+	// [ErrSuperseded] instead. If Lead is set, [Health.Err] wraps ErrLeaderless
+	// once the group has had no leader for a minute.
 	ErrLeaderless = classic.ErrLeaderless
 
 	// ErrLeaseExpired means that the coordinator has not acknowledged a heartbeat
@@ -69,6 +70,14 @@ var ErrTermDone = leadership.ErrDone
 // (group.instance.id), and the coordinator rejected this process. With the
 // classic protocol, it rejects the process that joined first. With KIP-848, it
 // rejects the process that joined last.
+//
+// With the classic protocol, Run normally returns ErrFenced within a heartbeat
+// interval. With KIP-848, the ID may belong to a crashed process whose session
+// has yet to expire. The new process therefore reports [EventLost] at once, but
+// retries for 3.25 session timeouts before Run returns ErrFenced: about 150 s by
+// default. It consumes nothing meanwhile, and is not ready. A classic member
+// waits as long if it may have fenced itself, after a coordinator failover or a
+// JoinGroup request without a response.
 var ErrFenced = errors.New("another process has this member's instance id")
 
 // ErrRevoked means that a partition was revoked. It appears in two places:
@@ -89,6 +98,8 @@ var ErrAbandoned = consume.ErrAbandoned
 // [Member.RunUntil] if the offsets of handled records could not be committed
 // within [Config.StopTimeout]. It wraps the error of the last commit. No record
 // is lost, but the partitions' next owners handle those records again.
+//
+// [EventRevoked] reports the same for the final commit of revoked partitions.
 var ErrUncommitted = consume.ErrUncommitted
 
 // ErrInterrupted is the error that a handler should return when it stops early

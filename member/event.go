@@ -121,7 +121,8 @@ const (
 	EventWaiting EventKind = "waiting"
 	// EventRevoked: the member has finished revoking the partitions in
 	// [Event.Assigned]. It has waited for their handlers and committed their
-	// offsets.
+	// offsets. If that commit failed and handled records will be redelivered,
+	// [Event.Err] wraps [ErrUncommitted] and the commit's error.
 	EventRevoked EventKind = "revoked"
 	// EventAbandoned: the member stopped waiting for a handler that did not
 	// return in time during a revocation or shutdown; see [Config.DrainTimeout].
@@ -200,14 +201,16 @@ const (
 	EventRecovered EventKind = "recovered"
 	// EventFenced: the member canceled all its handlers, because another member
 	// may now own its partitions. The coordinator either did not acknowledge a
-	// heartbeat in time or rejected the member; [Event.Err] says which. The
-	// member has not left the group, so its [State] is unchanged.
+	// heartbeat in time, or rejected the member in response to a heartbeat or an
+	// offset commit; [Event.Err] says which. The member has not left the group, so
+	// its [State] is unchanged.
 	EventFenced EventKind = "fenced"
 	// EventAcknowledged: after EventFenced, the coordinator acknowledged the
 	// member again, and handlers resume.
 	EventAcknowledged EventKind = "acknowledged"
-	// EventCommitFailed: an offset commit failed, and will be retried.
-	// Event.Attempt counts consecutive failures.
+	// EventCommitFailed: an offset commit failed. It is retried for as long as the
+	// member owns the partitions; [EventRevoked] has the result of their final
+	// commit. Event.Attempt counts consecutive failures.
 	EventCommitFailed EventKind = "commit-failed"
 	// EventFetchFailed: a fetch failed, and will be retried within 5 s.
 	// Event.Attempt counts consecutive failures. If the error persists, the event
