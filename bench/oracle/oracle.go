@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 
@@ -23,10 +22,18 @@ const (
 	CooperativeSticky = "cooperative-sticky"
 )
 
-// Root returns the repository's root directory.
+// Root returns the root of the repository that contains the working directory, or "." if there is none.
 func Root() string {
-	_, file, _, _ := runtime.Caller(0)
-	return filepath.Join(filepath.Dir(file), "..", "..")
+	dir, err := os.Getwd()
+	if err != nil {
+		return "."
+	}
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, "bench", "java", "pom.xml")); err == nil {
+			return dir
+		}
+	}
+	return "."
 }
 
 // Build compiles the program and copies its dependencies into .cache/oracle, unless that is up to
