@@ -4,14 +4,19 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
 
-// Runs are not deterministic, so a difference has to show in several runs of each version. With eight, chance alone
-// orders two equal versions once in 12,870 comparisons.
+// Runs are not deterministic, so a difference has to show in several runs of each version. With ten, chance alone
+// orders two equal versions once in 184,756 comparisons.
 const (
-	runsToFail  = 8
-	runsToCount = 2 // for a known difference or an improvement
+	runsToFail  = 10
+	runsToCount = 2 // for a known difference, an improvement or CPU time
 )
+
+// cpuFactor is the growth of CPU time above which a program is printed, because virtual time hides that cost. It
+// depends on the machine's load, so it fails no comparison.
+const cpuFactor = 5
 
 type verdict string
 
@@ -29,7 +34,8 @@ type series struct {
 	seed    int
 	traits  []string
 	runs    []measurements
-	err     error // of the run that ended the series
+	cpu     []time.Duration // of each run
+	err     error           // of the run that ended the series
 }
 
 func (s *series) extend(n int) error {
@@ -39,17 +45,23 @@ func (s *series) extend(n int) error {
 		if err == nil {
 			s.traits = r.Traits
 			s.runs = append(s.runs, r.Measures)
+			s.cpu = append(s.cpu, r.cpu)
 		}
 	}
 	return s.err
 }
 
-// describe returns the range of a measure.
-func (s *series) describe(name measureName) string {
+func (s *series) values(name measureName) []int {
 	var values []int
 	for _, run := range s.runs {
 		values = append(values, run[name])
 	}
+	return values
+}
+
+// describe returns the range of a measure.
+func (s *series) describe(name measureName) string {
+	values := s.values(name)
 	least, most := slices.Min(values), slices.Max(values)
 	if least == most {
 		return fmt.Sprint(least)
@@ -65,10 +77,21 @@ type comparison struct {
 func (c comparison) repeat() {
 	runsNeeded := map[verdict]int{worse: runsToFail, knownWorse: runsToCount, better: runsToCount}
 	for n := 1; c.subject.extend(n) == nil && c.release.extend(n) == nil; n++ {
-		if n >= runsNeeded[c.verdict()] {
+		needed := runsNeeded[c.verdict()]
+		if c.hasCPUGrown() {
+			needed = max(needed, runsToCount)
+		}
+		if n >= needed {
 			return
 		}
 	}
+}
+
+func (c comparison) hasCPUGrown() bool {
+	if c.verdict() == failed {
+		return false
+	}
+	return slices.Min(c.subject.cpu) > cpuFactor*slices.Max(c.release.cpu)
 }
 
 func (c comparison) verdict() verdict {
@@ -91,7 +114,10 @@ func (c comparison) isUnknown(name measureName) bool {
 	if c.subject.version.name != checkout { // the list describes only the checkout
 		return true
 	}
-	return !slices.ContainsFunc(known, func(d difference) bool { return d.covers(c.release.version.name, name, c.subject.traits) })
+	growth := slices.Min(c.subject.values(name)) - slices.Max(c.release.values(name))
+	return !slices.ContainsFunc(known, func(d difference) bool {
+		return growth <= d.allowance(c.release.version.name, name, c.subject.traits)
+	})
 }
 
 func (c comparison) details() string {
@@ -123,12 +149,16 @@ func compareAll(seed int, subject version, releases []version) outcome {
 	return o
 }
 
-// String is empty unless the program has failed or is worse off.
+// String is empty unless the program has failed, is worse off, or takes far more CPU time.
 func (o outcome) String() string {
 	var lines strings.Builder
 	for _, c := range o.comparisons {
 		if details := c.details(); details != "" {
 			fmt.Fprintf(&lines, "    %s against %s: %s\n", c.verdict(), c.release.version.name, details)
+		}
+		if c.hasCPUGrown() {
+			now, before := slices.Min(c.subject.cpu), slices.Max(c.release.cpu)
+			fmt.Fprintf(&lines, "    CPU time against %s: %.2f s, was %.2f s\n", c.release.version.name, now.Seconds(), before.Seconds())
 		}
 	}
 	if lines.Len() == 0 {

@@ -1,9 +1,10 @@
 // Programs runs the random programs of member/released/random against the checkout and against earlier
 // releases, and fails if a user would be worse off after the upgrade.
 //
-//	make compare-releases SEED=1001 SEEDS=500 RELEASES='aacd1e87 be254bb6'
+//	make compare-releases SEED=1001 SEEDS=500
 //
-// measures.go says what counts as worse, and known.go lists the differences that are intended.
+// measures.go says what counts as worse, and known.go lists the differences that are intended. Programs whose
+// CPU time has grown over five times are printed, but do not fail.
 package main
 
 import (

@@ -10,8 +10,10 @@ const (
 	duplicates   measureName = "duplicates"    // records that were stored again
 	deadLettered measureName = "dead-lettered" // good records
 	skipped      measureName = "skipped"       // good records
+	moved        measureName = "moved"         // good records that went to the retry topic, and so lost their order
 	unready      measureName = "unready"       // seconds
 	ended        measureName = "ended"         // 1 if Run returned before a shutdown
+	runErrors    measureName = "run-errors"    // members whose Run returned an error, also after a shutdown
 )
 
 type measurements map[measureName]int
@@ -26,14 +28,16 @@ type measure struct {
 }
 
 var measures = []measure{
-	{name: wait, factor: 2, slack: 15},
+	{name: wait, factor: 1.25, slack: 5},
 	{name: calls, factor: 5, slack: 500, isCost: true},
 	{name: writes, factor: 5, slack: 500, isCost: true},
 	{name: duplicates, factor: 1, slack: 500},
 	{name: deadLettered, factor: 1.25},
 	{name: skipped, factor: 1},
+	{name: moved, factor: 1.5, slack: 20},
 	{name: unready, factor: 2, slack: 30},
 	{name: ended, factor: 1},
+	{name: runErrors, factor: 1},
 }
 
 // isWorse reports whether each run of a version is worse than each run of the other.

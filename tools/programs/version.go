@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"time"
 )
 
 const (
@@ -29,6 +30,8 @@ type version struct {
 type result struct {
 	Traits   []string
 	Measures measurements
+
+	cpu time.Duration // of the process
 }
 
 func build(ctx context.Context, root, scratch, name string) (version, error) {
@@ -40,7 +43,7 @@ func build(ctx context.Context, root, scratch, name string) (version, error) {
 		}
 	}
 	binary := filepath.Join(scratch, name+".test")
-	_, err := command(ctx, "go", "-C", source, "test", "-c", "-vet=off", "-tags=synctests", "-o", binary, programsPackage)
+	err := command(ctx, "go", "-C", source, "test", "-c", "-vet=off", "-tags=synctests", "-o", binary, programsPackage)
 	if err != nil {
 		return version{}, fmt.Errorf("building the programs against %s: %w", name, err)
 	}
@@ -64,20 +67,20 @@ func unpack(ctx context.Context, root, release, dir string) error {
 	if err := os.RemoveAll(filepath.Join(programs, unreleasedFile)); err != nil {
 		return err
 	}
-	if _, err := command(ctx, "cp", filepath.Join(root, "go.mod"), filepath.Join(root, "go.sum"), dir); err != nil {
+	if err := command(ctx, "cp", filepath.Join(root, "go.mod"), filepath.Join(root, "go.sum"), dir); err != nil {
 		return err
 	}
-	_, err := command(ctx, "tar", "-xzf", archive, "-C", dir)
-	return err
+	return command(ctx, "tar", "-xzf", archive, "-C", dir)
 }
 
 func runProgram(ctx context.Context, binary string, seed, repeat int) (result, error) {
-	output, err := command(ctx, binary, "-test.run=^TestProgram$", "-test.cpu=1", "-test.timeout=5m", "-seed", strconv.Itoa(seed), "-repeat", strconv.Itoa(repeat))
+	cmd := exec.CommandContext(ctx, binary, "-test.run=^TestProgram$", "-test.cpu=1", "-test.timeout=5m", "-seed", strconv.Itoa(seed), "-repeat", strconv.Itoa(repeat))
+	output, err := outputOf(cmd)
 	if err != nil {
 		return result{}, err
 	}
 	_, line, _ := bytes.Cut(output, []byte("RESULT "))
-	var r result
+	r := result{cpu: cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()}
 	if err := json.NewDecoder(bytes.NewReader(line)).Decode(&r); err != nil {
 		return result{}, fmt.Errorf("reading the result in %q: %w", output, err)
 	}
@@ -89,10 +92,15 @@ func runProgram(ctx context.Context, binary string, seed, repeat int) (result, e
 	return r, nil
 }
 
-func command(ctx context.Context, name string, args ...string) ([]byte, error) {
-	output, err := exec.CommandContext(ctx, name, args...).CombinedOutput()
+func command(ctx context.Context, name string, args ...string) error {
+	_, err := outputOf(exec.CommandContext(ctx, name, args...))
+	return err
+}
+
+func outputOf(cmd *exec.Cmd) ([]byte, error) {
+	output, err := cmd.CombinedOutput()
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w\n%s", filepath.Base(name), err, output)
+		return nil, fmt.Errorf("%s: %w\n%s", filepath.Base(cmd.Path), err, output)
 	}
 	return output, nil
 }

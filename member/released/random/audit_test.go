@@ -110,7 +110,7 @@ func (r *run) checkOrder(trails []trail) {
 }
 
 func (r *run) measure(trails []trail) map[string]int {
-	var good, deadLettered, skipped int
+	var good, deadLettered, skipped, moved int
 	var waited time.Duration
 	for id := range row(rows) {
 		if r.store.isBad(id) || r.store.isLate(id) || r.consumer.filters(id) {
@@ -125,6 +125,9 @@ func (r *run) measure(trails []trail) map[string]int {
 		} else if isPassed && stored.IsZero() {
 			skipped++
 		}
+		if trails[id].moved {
+			moved++
+		}
 	}
 	return map[string]int{
 		"wait":          int(waited.Seconds()) / good,
@@ -133,7 +136,9 @@ func (r *run) measure(trails []trail) map[string]int {
 		"duplicates":    r.store.duplicates,
 		"dead-lettered": deadLettered,
 		"skipped":       skipped,
+		"moved":         moved,
 		"unready":       int(r.unready.Seconds()),
 		"ended":         int(min(r.ended.Load(), 1)),
+		"run-errors":    int(r.failed.Load()),
 	}
 }

@@ -3,6 +3,7 @@ package random
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -29,7 +30,7 @@ type consumer struct {
 
 func (c *consumer) config() member.Config {
 	cfg := member.Config{
-		Group: "g", Topics: []string{"in"}, DeadLetterTopic: "dead",
+		Group: "g", Topics: []string{"in"}, DeadLetterTopic: "dead", BatchWait: c.batchWait,
 		OnFailure: c.onFailure, Attempts: c.attempts, Concurrency: c.concurrency, StallTimeout: c.stallTimeout,
 	}
 	if c.stallTimeout > 0 {
@@ -94,7 +95,7 @@ func (c *consumer) handler(m *member.Member) member.Handler {
 		})
 	case each:
 		return member.Each(c.store.writeOne)
-	case checkpointed, flushed:
+	case checkpointed, flushed, summarized:
 		return c.wrap(c.writeAndFinish)
 	case deferred:
 		return c.wrap(c.writeLater)
@@ -131,10 +132,22 @@ func (c *consumer) writeAndFinish(ctx context.Context, records []*kgo.Record) er
 		}
 		return err
 	}
-	if c.style == checkpointed {
+	switch c.style {
+	case checkpointed:
 		return c.store.work(ctx, 500*time.Millisecond)
+	case summarized:
+		return c.store.work(ctx, time.Duration(c.countTenants(records))*50*time.Millisecond)
 	}
 	return c.store.work(ctx, time.Duration(len(records))*c.latency)
+}
+
+func (c *consumer) countTenants(records []*kgo.Record) int {
+	seen := make(map[int]bool)
+	for _, r := range records {
+		random := rand.New(rand.NewPCG(uint64(rowOf(r)), 0))
+		seen[random.IntN(c.tenants)] = true
+	}
+	return len(seen)
 }
 
 func (c *consumer) writeLater(ctx context.Context, records []*kgo.Record) error {

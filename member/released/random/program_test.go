@@ -18,6 +18,7 @@ const (
 	each         style = "each"
 	checkpointed style = "checkpointed-each" // its wrapper takes a fixed time
 	flushed      style = "flushed-each"      // its wrapper takes time for each record
+	summarized   style = "summarized-each"   // its wrapper takes time for each tenant in the call
 	deferred     style = "defer"
 	forwarding   style = "produce"
 )
@@ -71,6 +72,8 @@ type program struct {
 	timeout    time.Duration // of a wrapper
 	joinsError bool          // with one of its own, so that nothing that Each has finished counts
 	maxBatch   int
+	batchWait  time.Duration
+	tenants    int // of a summarized Each
 
 	policy       policy
 	retryTopic   bool
@@ -130,6 +133,13 @@ func draw(r *rand.Rand) program {
 		p.timeout = pick(r, 0, 10*time.Second)
 		p.joinsError = r.IntN(4) == 0
 		p.faults[0] = pick(r, p.faults[0], slowdowns)
+		p.style = pick(r, p.style, p.style, summarized)
+	}
+	if p.style == summarized {
+		p.tenants = pick(r, 5, 20, 60)
+	}
+	if !p.byKey {
+		p.batchWait = pick(r, 0, 0, 0, 0, 200*time.Millisecond, 2*time.Second)
 	}
 	return p
 }
@@ -143,7 +153,8 @@ func (p program) has(f fault) bool { return slices.Contains(p.faults, f) }
 // traits describes the program. The known differences in tools/programs select programs by these.
 func (p program) traits() []string {
 	traits := slices.Concat(
-		trait("style", p.style), trait("by-key", p.byKey), trait("stateful", p.stateful), trait("timeout", p.timeout), trait("joins-error", p.joinsError), trait("batch", p.maxBatch),
+		trait("style", p.style), trait("by-key", p.byKey), trait("stateful", p.stateful), trait("timeout", p.timeout), trait("joins-error", p.joinsError),
+		trait("batch", p.maxBatch), trait("batch-wait", p.batchWait), trait("tenants", p.tenants),
 		trait("policy", p.policy), trait("retry-topic", p.retryTopic), trait("attempts", p.attempts), trait("backoff", p.backoff),
 		trait("concurrency", p.concurrency), trait("stall", p.stallTimeout),
 		trait("partitions", p.partitions), trait("live", p.live), trait("change", p.change), trait("latency", p.latency), trait("quota", p.quotaInterval),

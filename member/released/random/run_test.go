@@ -33,7 +33,7 @@ const (
 
 // TestProgram prints the line that tools/programs reads.
 func TestProgram(t *testing.T) {
-	p := draw(rand.New(rand.NewPCG(*seedFlag, 0)))
+	p := programOf(*seedFlag)
 	luck := rand.New(rand.NewPCG(*seedFlag, *repeatFlag+1))
 	line, err := json.Marshal(execute(t, p, luck, nil))
 	if err != nil {
@@ -54,6 +54,7 @@ type run struct {
 	members  []*membertest.Member // that are not being stopped, oldest first
 	stopping sync.WaitGroup
 	ended    atomic.Int64 // members whose Run returned by itself
+	failed   atomic.Int64 // members whose Run returned an error
 	unready  time.Duration
 
 	producedAt  []time.Time
@@ -129,6 +130,9 @@ func (r *run) startMember() {
 		err := r.consumer.run(ctx, m)
 		if ctx.Err() == nil {
 			r.ended.Add(1)
+		}
+		if err != nil {
+			r.failed.Add(1)
 		}
 		return err
 	})

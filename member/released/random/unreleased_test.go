@@ -6,11 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 	"github.com/groupkit/groupkit/member"
 )
 
 func TestUnavailableCostsNoRecordInRandomPrograms(t *testing.T) {
-	for seed := range uint64(12) {
+	for seed := range uint64(randomtest.Size(3, 12)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 1))
 			p := draw(random)
@@ -25,7 +26,7 @@ func TestUnavailableCostsNoRecordInRandomPrograms(t *testing.T) {
 			if measures["wait"] > 60 {
 				t.Errorf("got a mean wait of %d s, want at most 60", measures["wait"])
 			}
-			for _, name := range []string{"dead-lettered", "skipped", "ended"} {
+			for _, name := range []string{"dead-lettered", "skipped", "moved", "ended"} {
 				if measures[name] != 0 {
 					t.Errorf("%s: got %d, want 0", name, measures[name])
 				}

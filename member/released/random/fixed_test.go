@@ -1,0 +1,41 @@
+package random
+
+import (
+	"math/rand/v2"
+	"time"
+)
+
+// fixedPrograms each depend plainly on one rule, which a hundred random programs may not. Their seeds are among
+// the defaults of `make compare-releases`.
+var fixedPrograms = map[uint64]program{
+	// A sink that moves failed records still waits between its writes.
+	401: {
+		style: sink, policy: deadLetterRows, retryTopic: true, partitions: 6,
+		latency: 2 * time.Millisecond, faults: []fault{outage}, outageTime: 10 * time.Second,
+	},
+	// Skip restores a sink's full wait.
+	402: {
+		style: sink, policy: skipAll, attempts: 1, partitions: 6,
+		latency: 2 * time.Millisecond, faults: []fault{outage}, outageTime: time.Minute,
+	},
+	// A record that was moved early is not skipped early.
+	403: {
+		style: sink, policy: skipAll, retryTopic: true, partitions: 6,
+		latency: 20 * time.Millisecond, faults: []fault{outage}, outageTime: time.Minute,
+	},
+	// A wrapped Each keeps up only if its calls grow.
+	404: {style: checkpointed, policy: stopMember, partitions: 1, live: true, latency: 16 * time.Millisecond},
+	405: {style: summarized, tenants: 20, policy: stopMember, partitions: 1, live: true, latency: 12 * time.Millisecond},
+	// A shutdown commits the records that it has finished.
+	406: {
+		style: batch, maxBatch: 1000, policy: stopMember, partitions: 1,
+		latency: 4 * time.Second, change: restart, changeAt: 10 * time.Second,
+	},
+}
+
+func programOf(seed uint64) program {
+	if p, ok := fixedPrograms[seed]; ok {
+		return p
+	}
+	return draw(rand.New(rand.NewPCG(seed, 0)))
+}
