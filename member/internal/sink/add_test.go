@@ -21,7 +21,6 @@ type fakeCall struct {
 }
 
 func (*fakeCall) Done(error)               {}
-func (*fakeCall) Urgent() <-chan struct{}  { return nil }
 func (*fakeCall) DueIn(time.Duration)      {}
 func (*fakeCall) Busy() func()             { return func() {} }
 func (c *fakeCall) RaiseLimit(bytes int64) { c.limit = bytes }

@@ -6,19 +6,18 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/buffer"
 	"github.com/groupkit/groupkit/member/internal/callstate"
-	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // A part is the records of one handler call.
 type part struct {
+	stream
 	ack      callstate.SinkAck
 	call     *callstate.Call
-	source   kgox.TopicPartition
 	arrived  time.Time
 	admitted chan struct{} // closed when it is buffered
+	waiting  *entry[*part] // nil unless it waits for room
 
 	whole  bool // it is the delivered batch, so its records correspond to those of the call
 	probed bool // it is not whole, and its first record was written alone after a failure
@@ -30,7 +29,7 @@ type part struct {
 
 func (p *part) hasEnded() bool { return p.ack.Context().Err() != nil }
 
-func (p *part) isUrgent() bool { return xsync.Closed(p.ack.Urgent()) }
+func (p *part) part() *part { return p }
 
 // prefix returns the number and size of the leading records that stay within both limits.
 func (p *part) prefix(maxRecords int, maxBytes int64) (n int, bytes int64) {
@@ -54,6 +53,8 @@ type piece struct {
 	records []*kgo.Record
 	last    bool // the part has no later ones
 }
+
+func (p piece) part() *part { return p.of }
 
 func (p piece) hasEnded() bool { return p.of.hasEnded() }
 
@@ -93,14 +94,6 @@ func (b batch) lane() lane { return laneOf(b[0].of.source) }
 func (b batch) head() *kgo.Record {
 	p := b[0].of
 	return p.call.Records[p.next]
-}
-
-func (b batch) parts() []*part {
-	parts := make([]*part, len(b))
-	for i, p := range b {
-		parts[i] = p.of
-	}
-	return parts
 }
 
 func (b batch) succeed() {

@@ -47,7 +47,16 @@
 // repeated whole for some seconds before they are halved or count as an attempt. If the repeats do not help, or
 // single records succeed, the suspicion is refuted for a while, so that bad records cost little waiting.
 //
-// Judge any change of these rules with `make compare-releases`.
+// # The guesses are frozen
+//
+// Do not change the rules for unmarked outages and rate limits. Bad records, an outage and a rate limit can look
+// the same, so a change that helps one program hurts another. A program that the rules do not suit marks its errors
+// with member.Unavailable and member.Permanent. `make compare-releases` checks that the rules still hold.
+//
+// # Cost
+//
+// With ByKey, each record is a part. The choice of the next write or wait therefore looks at one part per partition
+// and queue, however many are waiting; see BenchmarkOutage. Each write also wakes the handlers that wait for room.
 //
 // # Goroutines
 //

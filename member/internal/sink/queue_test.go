@@ -13,7 +13,9 @@ import (
 
 type liveAck struct{ callstate.SinkAck }
 
-func (liveAck) Context() context.Context { return context.Background() }
+func (liveAck) Context() context.Context  { return context.Background() }
+func (liveAck) Urgent() <-chan struct{}   { return nil }
+func (liveAck) Draining() <-chan struct{} { return nil }
 
 // An empty queue that counted as full would never admit another part.
 func TestSinkFreesTheBytesOfARecordThatShrank(t *testing.T) {

@@ -84,11 +84,20 @@ func (qs *queues) nextApart() *queue {
 	return chosen
 }
 
-// parts returns all parts, some of them repeatedly.
-func (qs *queues) parts() []*part {
-	all := qs.main.parts()
+// watched is like that of a queue.
+func (qs *queues) watched() []*part {
+	parts := qs.main.watched()
 	for _, q := range qs.apart {
-		all = append(all, q.parts()...)
+		parts = append(parts, q.watched()...)
 	}
-	return all
+	return parts
+}
+
+// waiting returns the parts that wait for room.
+func (qs *queues) waiting() []*part {
+	parts := qs.main.waiting.items()
+	for _, q := range qs.apart {
+		parts = append(parts, q.waiting.items()...)
+	}
+	return parts
 }

@@ -2,6 +2,7 @@ package sink
 
 import (
 	"slices"
+	"time"
 
 	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/xsync"
@@ -38,16 +39,21 @@ func (w *writer) run() {
 	due := w.backlog.due
 	defer due.stop()
 	for w.backlog.continues() {
-		if w.backoff.isWaiting() && !w.backlog.allowsWait(nil) {
-			w.backoff.endWait()
-		}
-		next, wait := w.backlog.take(w.laneOrder(), &w.backoff)
+		next, wait := w.next()
 		if len(next.batch) == 0 {
 			due.sleep(wait)
 			continue
 		}
 		w.write(next)
 	}
+}
+
+// next returns the write that is due, or an empty one and how long to wait.
+func (w *writer) next() (write, time.Duration) {
+	if w.backoff.isWaiting() && !w.backlog.allowsWait(nil) {
+		w.backoff.endWait()
+	}
+	return w.backlog.take(w.laneOrder(), &w.backoff)
 }
 
 // laneOrder prefers new records after a failure, which may be an outage, because they have more tries left.
