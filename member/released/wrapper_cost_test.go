@@ -99,3 +99,15 @@ func TestWrapperCostBlamesNoRecordForASlowdown(t *testing.T) {
 		w.wantAllSavedAfter(6 * time.Minute)
 	})
 }
+
+// The wrapper refreshes a summary for each tenant in the call. Short calls would handle 33 records per second.
+func TestWrapperCostPerTenantKeepsUp(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.start(member.Config{}, func(ctx context.Context, records []*kgo.Record) error {
+			tenants := min(len(records), 20)
+			return w.withCheckpoint(time.Duration(tenants)*50*time.Millisecond, w.saveEach(10*time.Millisecond))(ctx, records)
+		})
+		w.traffic(60, 2*time.Minute)
+		w.wantAllSavedAfter(8 * time.Second)
+	})
+}

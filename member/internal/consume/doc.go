@@ -16,6 +16,12 @@
 //
 // With an [OpenFunc], package lifecycle wraps step 2 in open ─► Start … Close. The path sees only a binding.
 //
+// # Calls of a wrapped Each
+//
+// The member guesses their size from the time that the wrapper takes (batching_wrapped.go). These rules are frozen:
+// different wrappers look the same, so a change that helps one program hurts another. A program whose calls are too
+// long sets Config.MaxBatch.
+//
 // # Partitions
 //
 // A [Consumer] owns the table of partitions, which outlives a [Run]. A partition exists from its assignment
