@@ -136,10 +136,10 @@ compat: export GOGC ?= 400
 compat: ## the latest release's tests against the current code; PKG=./member selects packages, RUN=regexp tests, WORKERS= the tests run at a time
 	@go -C tools run ./compat -release $(RELEASE) -run '$(value RUN)' $(if $(WORKERS),-workers $(WORKERS)) $(PKG)
 
-# With SUBJECT=aacd1e87 RELEASES=be254bb6, the default seeds show each kind of program that 0.6.0 broke.
+# The default seeds end with the programs of member/released/random/fixed_test.go.
 compare-releases: export GOGC ?= 400
 compare-releases: ## random programs with the current code and the latest release; SEED= is the first seed, SEEDS= their number, RELEASES= selects releases
-	@go -C tools run ./programs -seed $(or $(SEED),301) -seeds $(or $(SEEDS),100) $(if $(WORKERS),-workers $(WORKERS)) $(if $(SUBJECT),-subject $(SUBJECT)) $(or $(RELEASES),$(RELEASE))
+	@go -C tools run ./programs -seed $(or $(SEED),301) -seeds $(or $(SEEDS),106) $(if $(WORKERS),-workers $(WORKERS)) $(if $(SUBJECT),-subject $(SUBJECT)) $(or $(RELEASES),$(RELEASE))
 
 fuzz: ## random tests and fuzz targets with new inputs, FUZZTIME=10s each; ONLY=regexp selects them by name, SEED= is the first seed, SEEDS= their number
 	FUZZTIME='$(FUZZTIME)' SEED='$(SEED)' SEEDS='$(SEEDS)' scripts/fuzz.sh
