@@ -18,7 +18,7 @@ var fixedPrograms = map[uint64]program{
 		style: sink, policy: skipAll, attempts: 1, partitions: 6,
 		latency: 2 * time.Millisecond, faults: []fault{outage}, outageTime: time.Minute,
 	},
-	// A record that was moved early is not skipped early.
+	// Records that an outage has moved are not skipped while new ones keep failing.
 	403: {
 		style: sink, policy: skipAll, retryTopic: true, partitions: 6,
 		latency: 20 * time.Millisecond, faults: []fault{outage}, outageTime: time.Minute,

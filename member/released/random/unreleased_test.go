@@ -11,7 +11,9 @@ import (
 )
 
 func TestUnavailableCostsNoRecordInRandomPrograms(t *testing.T) {
-	for seed := range uint64(randomtest.Size(3, 12)) {
+	const seeds = 12
+	for i := range randomtest.Size(4, seeds) {
+		seed := uint64(seeds - 1 - i) // the lowest ones take longest
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 1))
 			p := draw(random)
