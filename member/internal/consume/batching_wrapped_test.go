@@ -74,3 +74,25 @@ func TestCallSizesTakeNoSlowSmallCallForACostPerTenant(t *testing.T) {
 		})
 	}
 }
+
+func TestCallSizesForACostPerTenantStayWithinAQuarterOfATimeout(t *testing.T) {
+	inWorld(t, 2000, func(t *testing.T, w *world) {
+		sizes := wrappedSizes(w, member.Config{StallTimeout: 12 * time.Second}, func(_, records int) (each, own time.Duration) {
+			return 10 * time.Millisecond, time.Duration(min(records, 20)) * 50 * time.Millisecond
+		})
+		if longest := slices.Max(sizes); longest < 190 || longest > 200 {
+			t.Errorf("got calls of %v records, want up to almost 200, which take 3s", sizes)
+		}
+	})
+}
+
+// With BatchWait, no first call of one record shows that the time is fixed, which allows for half of the timeout.
+func TestCallSizesTakeNoFixedTimeForACostPerTenant(t *testing.T) {
+	inWorld(t, 2000, func(t *testing.T, w *world) {
+		cfg := member.Config{BatchWait: time.Second, MaxBatch: 300, StallTimeout: 6 * time.Second}
+		sizes := wrappedSizes(w, cfg, func(int, int) (each, own time.Duration) { return 10 * time.Millisecond, time.Second })
+		if slices.Max(sizes[1:]) < 190 {
+			t.Errorf("got calls of %v records, want later ones of almost 200, which take 3s", sizes)
+		}
+	})
+}
