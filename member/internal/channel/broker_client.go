@@ -21,6 +21,7 @@ type brokerClient struct {
 	*kgo.Client
 	channel *Channel
 	conn    atomic.Pointer[net.Conn] // the last that was dialed
+	suspect chan struct{}            // capacity 1: conn may lead to the wrong broker
 
 	mu       sync.Mutex
 	priority Priority    // of the current request
@@ -28,7 +29,7 @@ type brokerClient struct {
 }
 
 func newBrokerClient(c *Channel, b Broker) (_ *brokerClient, err error) {
-	bc := &brokerClient{channel: c}
+	bc := &brokerClient{channel: c, suspect: make(chan struct{}, 1)}
 	bc.Client, err = sideclient.Dialing(c.client, bc.dial,
 		kgo.WithContext(c.client.Context()), kgo.SeedBrokers(b.Address), kgo.RequestTimeoutOverhead(c.timeout(Normal)),
 		kgo.MetadataMaxAge(time.Hour), kgo.WithHooks(bc), sideclient.BrokerHooks(c.client, b.metadata(), c))

@@ -226,7 +226,15 @@ func (c *Channel) locate() {
 
 // coordinatorError returns the error with which a broker says that it cannot act as the coordinator, or nil.
 func coordinatorError(resp kmsg.Response) error {
-	var code int16
+	code, _ := coordinatorCode(resp)
+	if err := kerr.ErrorForCode(code); isCoordinatorError(err) {
+		return err
+	}
+	return nil
+}
+
+// coordinatorCode returns the error code of a response. ok is false unless its request is for the coordinator.
+func coordinatorCode(resp kmsg.Response) (code int16, ok bool) {
 	switch resp := resp.(type) {
 	case *kmsg.HeartbeatResponse:
 		code = resp.ErrorCode
@@ -244,11 +252,10 @@ func coordinatorError(resp kmsg.Response) error {
 		if len(resp.Topics) > 0 && len(resp.Topics[0].Partitions) > 0 {
 			code = resp.Topics[0].Partitions[0].ErrorCode
 		}
+	default:
+		return 0, false
 	}
-	if err := kerr.ErrorForCode(code); isCoordinatorError(err) {
-		return err
-	}
-	return nil
+	return code, true
 }
 
 func isCoordinatorError(err error) bool {

@@ -15,6 +15,8 @@
 //     A caller that stops waiting does not, so a slow broker causes no reconnects.
 //   - Failures back off, and idle connections close after kgo.ConnIdleTimeout. If a new connection is refused
 //     or times out, as at a connection limit, kgo's idle connections to seed brokers close at once.
+//   - A connection that leads to the wrong broker is closed. If a broker keeps rejecting requests and cannot
+//     confirm its identity, the connection is closed only after its replacement has logged in.
 //
 // The connections use the client's dialer, TLS, SASL, client ID, logger and broker hooks.
 //
