@@ -115,7 +115,7 @@ func TestPasswordAuthentication(t *testing.T) {
 	})
 }
 
-// This test uses real sockets, because kgo cannot combine a custom dialer with DialTLSConfig.
+// This test uses real sockets, because TLS connections do not use Environment.Dial.
 func TestConnectingWithTLS(t *testing.T) {
 	authority, other := kafkatest.NewAuthority(t), kafkatest.NewAuthority(t)
 	listener := func(hosts ...string) *tls.Config {

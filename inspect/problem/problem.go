@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"github.com/groupkit/groupkit/inspect/internal/exchange"
+	"github.com/groupkit/groupkit/internal/kgox"
 )
 
 // Code is the machine-readable kind of a [Problem]. A Kafka error without a constant here uses
@@ -319,7 +320,7 @@ func usesSASL(client *kgo.Client) bool {
 
 // describeSecurity says whether the client uses TLS and SASL.
 func describeSecurity(client *kgo.Client) string {
-	withTLS, _ := client.OptValue(kgo.DialTLS).(bool)
+	withTLS := kgox.UsesTLS(client)
 	how := "neither"
 	switch {
 	case withTLS && usesSASL(client):

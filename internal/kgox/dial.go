@@ -76,6 +76,18 @@ func WrapDialer(opts []kgo.Opt, wrap func(DialFunc) DialFunc) []kgo.Opt {
 // DialerOf returns the dialer of client, which includes its TLS options.
 func DialerOf(client *kgo.Client) DialFunc { return Value[DialFunc](client, kgo.Dialer) }
 
+type tlsKey struct{}
+
+// TLSDialer returns the options for a dialer that does its own TLS handshakes. They include kgo.WithContext.
+func TLSDialer(dial DialFunc) []kgo.Opt {
+	return []kgo.Opt{kgo.Dialer(dial), kgo.WithContext(context.WithValue(context.Background(), tlsKey{}, true))}
+}
+
+// UsesTLS reports whether client has kgo's TLS options, or those of [TLSDialer].
+func UsesTLS(client *kgo.Client) bool {
+	return Value[bool](client, kgo.DialTLS) || client.Context().Value(tlsKey{}) != nil
+}
+
 // WithDialer returns opts with dial in place of their options about dialing.
 func WithDialer(opts []kgo.Opt, dial DialFunc) []kgo.Opt {
 	return append(slices.DeleteFunc(slices.Clone(opts), configuresDialer), kgo.Dialer(dial))

@@ -29,6 +29,10 @@ type Config struct {
 	// CA, Certificate and Key are PEM. An empty CA selects the system roots, and an empty Certificate means
 	// no client certificate.
 	CA, Certificate, Key []byte
+	// ReadCA and ReadKeyPair read those fields again from their files. Each is nil if there are no such files, and
+	// is safe for concurrent use.
+	ReadCA      func() ([]byte, error)
+	ReadKeyPair func() (certificate, key []byte, err error)
 	// AnyHost disables hostname verification.
 	AnyHost bool
 	// MinTLS and MaxTLS are versions of package tls, and CipherSuites applies to TLS 1.2. Zero values select
@@ -71,7 +75,7 @@ func parse(content []byte, folder string, getenv func(string) string) (Config, e
 	if err != nil {
 		return Config{}, err
 	}
-	r := &reader{properties: properties, getenv: getenv}
+	r := &reader{properties: properties, getenv: getenv, files: new(textfile.Rereader)}
 	c, err := r.config(folder)
 	if r.err != nil {
 		return c, r.err // any other error is a consequence of this one
@@ -80,7 +84,7 @@ func parse(content []byte, folder string, getenv func(string) string) (Config, e
 		return c, err
 	}
 	if properties, err := parseProperties(textfile.Latin1(content)); err == nil {
-		other := &reader{properties: properties, getenv: getenv}
+		other := r.with(properties)
 		var read Config
 		if err := read.login(other); err == nil && other.err == nil && read.Credentials != c.Credentials {
 			c.AsKafkaReads = &read.Credentials

@@ -100,7 +100,7 @@ func namesAFile(text string) bool {
 			return true
 		}
 	}
-	entry, _ := parseJAAS((&reader{properties: properties, getenv: secretEnvironment}).get("sasl.jaas.config"))
+	entry, _ := parseJAAS((&reader{properties: properties, getenv: secretEnvironment, files: new(textfile.Rereader)}).get("sasl.jaas.config"))
 	return entry.options["ssl.truststore.location"] != ""
 }
 

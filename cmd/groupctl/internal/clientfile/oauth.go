@@ -49,7 +49,7 @@ func (c *Config) tokens(r *reader, entry login) error {
 		return fmt.Errorf("%s has no clientId or no clientSecret", r.where("sasl.jaas.config"))
 	}
 	// The endpoint's truststore is configured in the login module too.
-	secured := &reader{properties: map[string]property{}, getenv: r.getenv}
+	secured := r.with(map[string]property{})
 	for name, value := range entry.options {
 		secured.properties[name] = property{value: value}
 	}

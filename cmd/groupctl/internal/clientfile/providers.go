@@ -16,7 +16,13 @@ import (
 type reader struct {
 	properties map[string]property
 	getenv     func(string) string
+	files      *textfile.Rereader
 	err        error
+}
+
+// with returns a new reader that has the same environment and files.
+func (r *reader) with(properties map[string]property) *reader {
+	return &reader{properties: properties, getenv: r.getenv, files: r.files}
 }
 
 func (r *reader) has(key string) bool { _, ok := r.properties[key]; return ok }
@@ -62,7 +68,7 @@ func (r *reader) provide(provider, path, key string) (string, error) {
 	class := strings.TrimSpace(r.properties["config.providers."+provider+".class"].value)
 	switch class[strings.LastIndexByte(class, '.')+1:] {
 	case "FileConfigProvider":
-		text, err := textfile.Read(path)
+		text, err := r.files.Read(path)
 		if err != nil {
 			return "", fmt.Errorf("refers to a file that cannot be read: %w", withoutPath(err))
 		}
@@ -79,7 +85,7 @@ func (r *reader) provide(provider, path, key string) (string, error) {
 		if key != filepath.Base(key) {
 			return "", errors.New("refers to a directory, but the last part of the ${…} reference is not a file name")
 		}
-		text, err := textfile.Read(filepath.Join(path, key))
+		text, err := r.files.Read(filepath.Join(path, key))
 		if err != nil {
 			return "", fmt.Errorf("refers to a file that cannot be read: %w", withoutPath(err))
 		}

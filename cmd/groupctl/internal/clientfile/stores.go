@@ -27,27 +27,49 @@ var (
 )
 
 // stores reads the certificates, which are inline or in stores. A store's type is detected from its content.
-func (c *Config) stores(r *reader, folder string) error {
+func (c *Config) stores(r *reader, folder string) (err error) {
+	// Each read has its own reader, because a reader keeps its first error.
+	readCA := func() ([]byte, error) { return r.with(r.properties).authorities(folder) }
+	readKeyPair := func() (certificate, key []byte, err error) { return r.with(r.properties).keyPair(folder) }
+	if r.has("ssl.truststore.location") || r.has("config.providers") {
+		c.ReadCA = readCA
+	}
+	if r.has("ssl.keystore.location") || r.has("config.providers") {
+		c.ReadKeyPair = readKeyPair
+	}
+	if c.CA, err = readCA(); err != nil {
+		return err
+	}
+	c.Certificate, c.Key, err = readKeyPair()
+	return err
+}
+
+// authorities returns the trusted certificates.
+func (r *reader) authorities(folder string) ([]byte, error) {
 	trusted, err := r.store("truststore", folder)
 	if err != nil {
-		return err
+		return nil, cmp.Or(r.err, err)
 	}
-	c.CA = NormalPEM(r.get("ssl.truststore.certificates"))
+	inline := NormalPEM(r.get("ssl.truststore.certificates"))
 	if len(trusted.authorities) > 0 {
-		c.CA = trusted.authorities
+		return trusted.authorities, r.err
 	}
+	return inline, r.err
+}
+
+// keyPair returns the client's certificate chain and its decrypted key.
+func (r *reader) keyPair(folder string) (chain, key []byte, err error) {
 	own, err := r.store("keystore", folder)
 	if err != nil {
-		return err
+		return nil, nil, cmp.Or(r.err, err)
 	}
 	if own.key == nil {
 		own.chain, own.key = NormalPEM(r.get("ssl.keystore.certificate.chain")), NormalPEM(r.get("ssl.keystore.key"))
 	}
-	if own.key, err = decrypted(own.key, r.get("ssl.key.password")); err != nil {
-		return fmt.Errorf("cannot decrypt the client key with %s: %w", r.where("ssl.key.password"), err)
+	if key, err = decrypted(own.key, r.get("ssl.key.password")); err != nil {
+		err = fmt.Errorf("cannot decrypt the client key with %s: %w", r.where("ssl.key.password"), err)
 	}
-	c.Certificate, c.Key = own.chain, own.key
-	return nil
+	return own.chain, key, cmp.Or(r.err, err)
 }
 
 // store reads the file that ssl.KIND.location names, if it names one.
@@ -64,7 +86,7 @@ func (r *reader) store(kind, folder string) (store, error) {
 			location = filepath.Join(folder, location)
 		}
 	}
-	content, err := textfile.ReadBytes(location)
+	content, err := r.files.ReadBytes(location)
 	if err != nil {
 		return store{}, fmt.Errorf("%s names a file that cannot be read: %w", r.where(key), withoutPath(err))
 	}

@@ -3,6 +3,7 @@ package connection
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net"
 	"slices"
 	"strings"
@@ -17,7 +18,6 @@ import (
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/clientfile"
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/msk"
-	"github.com/groupkit/groupkit/cmd/groupctl/internal/textfile"
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/token"
 )
 
@@ -102,11 +102,10 @@ func (c *Connector) applyLogin(config *clientfile.Config) error {
 	}
 	switch {
 	case f.passwordFile != "":
-		text, err := textfile.Read(f.passwordFile)
-		if err != nil {
-			return exit.Usagef("cannot read --password-file: %v; use a file that contains only the password", err)
+		var err error
+		if config.Password, err = c.readPassword(); err != nil {
+			return err
 		}
-		config.Password = strings.TrimRight(text, "\n")
 	case config.Password == "":
 		config.Password = c.deps.Getenv(passwordVariable)
 	}
@@ -116,30 +115,60 @@ func (c *Connector) applyLogin(config *clientfile.Config) error {
 	return nil
 }
 
+func (c *Connector) readPassword() (string, error) {
+	text, err := c.files.Read(c.security.passwordFile)
+	if err != nil {
+		return "", exit.Usagef("cannot read --password-file: %v; use a file that contains only the password", err)
+	}
+	return strings.TrimRight(text, "\n"), nil
+}
+
+// passwordSource returns a function that yields the password for a new login.
+func (c *Connector) passwordSource(first string) func() string {
+	if c.security.passwordFile == "" {
+		return func() string { return first }
+	}
+	read := func() (string, error) {
+		password, err := c.readPassword()
+		if err == nil && password == "" {
+			err = errors.New("--password-file is empty")
+		}
+		return password, err
+	}
+	return renewing(first, read, c.warnOfRenewal)
+}
+
 // mechanisms lists the values of --sasl.
 func mechanisms() string {
 	last := len(clientfile.Mechanisms) - 1
 	return strings.Join(clientfile.Mechanisms[:last], ", ") + " or " + clientfile.Mechanisms[last]
 }
 
-func saslMechanism(ctx context.Context, c clientfile.Config, broker string) (sasl.Mechanism, error) {
-	switch c.Mechanism {
+func (c *Connector) saslMechanism(ctx context.Context, config clientfile.Config, broker string) (sasl.Mechanism, error) {
+	password := c.passwordSource(config.Password)
+	plainAuth := func(context.Context) (plain.Auth, error) {
+		return plain.Auth{User: config.User, Pass: password()}, nil
+	}
+	scramAuth := func(context.Context) (scram.Auth, error) {
+		return scram.Auth{User: config.User, Pass: password(), IsToken: config.Token}, nil
+	}
+	switch config.Mechanism {
 	case "PLAIN":
-		return plain.Auth{User: c.User, Pass: c.Password}.AsMechanism(), nil
+		return plain.Plain(plainAuth), nil
 	case "SCRAM-SHA-256":
-		return scram.Auth{User: c.User, Pass: c.Password, IsToken: c.Token}.AsSha256Mechanism(), nil
+		return scram.Sha256(scramAuth), nil
 	case "SCRAM-SHA-512":
-		return scram.Auth{User: c.User, Pass: c.Password, IsToken: c.Token}.AsSha512Mechanism(), nil
+		return scram.Sha512(scramAuth), nil
 	case "OAUTHBEARER":
-		return oauthBearer(c)
+		return oauthBearer(config, password)
 	case "AWS_MSK_IAM":
-		mechanism, err := msk.Mechanism(ctx, c.AWS, broker)
+		mechanism, err := msk.Mechanism(ctx, config.AWS, broker)
 		if err != nil {
 			return nil, &LoginError{err}
 		}
 		return mechanism, nil
 	}
-	return nil, unsupported(c.Mechanism)
+	return nil, unsupported(config.Mechanism)
 }
 
 func unsupported(mechanism string) error {
@@ -147,7 +176,7 @@ func unsupported(mechanism string) error {
 }
 
 // oauthBearer returns a mechanism that requests a token from its source for each authentication.
-func oauthBearer(c clientfile.Config) (sasl.Mechanism, error) {
+func oauthBearer(c clientfile.Config, secret func() string) (sasl.Mechanism, error) {
 	var source token.Source
 	switch {
 	case c.OAuth.File != "":
@@ -157,7 +186,7 @@ func oauthBearer(c clientfile.Config) (sasl.Mechanism, error) {
 	case c.OAuth.Endpoint == "":
 		return nil, exit.Usagef("OAUTHBEARER needs a token; pass --token-url, --token-file or --token-command, or set sasl.oauthbearer.token.endpoint.url in the client configuration")
 	default:
-		client := token.Client{URL: c.OAuth.Endpoint, ID: c.User, Secret: c.Password, Scope: c.OAuth.Scope, CA: append(c.OAuth.CA, c.CA...)}
+		client := token.Client{URL: c.OAuth.Endpoint, ID: c.User, Secret: c.Password, RenewedSecret: secret, Scope: c.OAuth.Scope, CA: append(c.OAuth.CA, c.CA...)}
 		if err := client.Check(); err != nil {
 			return nil, exit.Usagef("%v", err)
 		}
@@ -177,13 +206,13 @@ func (e *LoginError) Unwrap() error { return e.cause }
 
 // checkedMechanism returns the SASL mechanism. It fetches token-based credentials once up front, because kgo
 // would report a failure of the token endpoint only as an unreachable broker.
-func checkedMechanism(ctx context.Context, config clientfile.Config, seed string, timeout time.Duration) (sasl.Mechanism, error) {
+func (c *Connector) checkedMechanism(ctx context.Context, config clientfile.Config, seed string, timeout time.Duration) (sasl.Mechanism, error) {
 	if _, _, err := net.SplitHostPort(seed); err != nil {
 		seed = net.JoinHostPort(strings.Trim(seed, "[]"), "9092") // as kgo does
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	mechanism, err := saslMechanism(ctx, config, seed)
+	mechanism, err := c.saslMechanism(ctx, config, seed)
 	usesToken := config.Mechanism == "OAUTHBEARER" || config.Mechanism == "AWS_MSK_IAM"
 	if err != nil || !usesToken {
 		return mechanism, err

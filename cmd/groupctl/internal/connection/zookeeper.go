@@ -17,16 +17,16 @@ func (c *Connector) ZooKeeperOptions() ([]zk.Option, error) {
 		return nil, exit.Usagef("SASL with ZooKeeper is not supported, and Kafka's znodes are readable without it; for digest authentication, use --user without --sasl")
 	}
 	config := clientfile.Config{}
-	if err := f.applyTLS(&config); err != nil {
+	if err := c.applyTLS(&config); err != nil {
 		return nil, err
 	}
 	var options []zk.Option
 	if config.TLS {
-		secured, err := tlsConfig(config)
+		secured, err := newTLSSource(config, c.warnOfRenewal)
 		if err != nil {
 			return nil, exit.Usagef("%v", err)
 		}
-		options = append(options, zk.TLS(secured))
+		options = append(options, zk.TLS(secured()))
 	}
 	if f.user == "" && f.passwordFile == "" {
 		return options, nil

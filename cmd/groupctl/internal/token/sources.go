@@ -98,6 +98,8 @@ type Client struct {
 	Scope      string // space-separated; may be empty
 	// CA holds root certificates to trust in addition to the system's, in PEM.
 	CA []byte
+	// RenewedSecret, unless it is nil, replaces Secret in each request.
+	RenewedSecret func() string
 }
 
 // Check returns an error if the URL is invalid or the credentials are missing. The error omits the
@@ -127,6 +129,9 @@ func (c Client) Source() Source {
 	client := &http.Client{Transport: transport, Timeout: 30 * time.Second}
 	config := clientcredentials.Config{ClientID: c.ID, ClientSecret: c.Secret, TokenURL: c.URL, Scopes: strings.Fields(c.Scope)}
 	return cached(func(ctx context.Context) (issued, error) {
+		if c.RenewedSecret != nil {
+			config.ClientSecret = c.RenewedSecret()
+		}
 		token, err := config.Token(context.WithValue(ctx, oauth2.HTTPClient, client))
 		if err != nil {
 			return issued{}, c.explain(err)

@@ -1,0 +1,121 @@
+package connection
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/clientfile"
+)
+
+// A tlsSource returns the TLS configuration for a new connection. It is safe for concurrent use.
+type tlsSource func() *tls.Config
+
+// newTLSSource checks the certificates, and follows their renewals. report gets the renewals that cannot be used.
+func newTLSSource(c clientfile.Config, report func(error)) (tlsSource, error) {
+	roots, err := rootsOf(c, report)
+	if err != nil {
+		return nil, err
+	}
+	certificate, err := certificateOf(c, report)
+	if err != nil {
+		return nil, err
+	}
+	offer := func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		current := certificate()
+		if current == nil || request.SupportsCertificate(current) != nil {
+			return new(tls.Certificate), nil // the server may not require one
+		}
+		return current, nil
+	}
+	return func() *tls.Config {
+		config := &tls.Config{
+			MinVersion: max(c.MinTLS, tls.VersionTLS12), MaxVersion: c.MaxTLS, CipherSuites: c.CipherSuites,
+			RootCAs: roots(), GetClientCertificate: offer,
+		}
+		if c.AnyHost {
+			// Only host name verification is disabled; the chain is still verified.
+			config.InsecureSkipVerify = true
+			config.VerifyConnection = func(state tls.ConnectionState) error { return verifyChain(state.PeerCertificates, config.RootCAs) }
+		}
+		return config
+	}, nil
+}
+
+// dialer replaces kgo.DialTLSConfig, with which the trusted certificates could not change.
+func (source tlsSource) dialer(timeout time.Duration) func(ctx context.Context, network, address string) (net.Conn, error) {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: timeout}, Config: source()}
+		return dialer.DialContext(ctx, network, address)
+	}
+}
+
+// rootsOf returns the source of the trusted certificates, which yields nil for the system's.
+func rootsOf(c clientfile.Config, report func(error)) (func() *x509.CertPool, error) {
+	if len(c.CA) == 0 {
+		return func() *x509.CertPool { return nil }, nil
+	}
+	first, err := parseRoots(c.CA)
+	if c.ReadCA == nil {
+		return func() *x509.CertPool { return first }, err
+	}
+	read := func() (*x509.CertPool, error) {
+		authorities, err := c.ReadCA()
+		if err != nil {
+			return nil, err
+		}
+		return parseRoots(authorities)
+	}
+	return renewing(first, read, report), err
+}
+
+func parseRoots(authorities []byte) (*x509.CertPool, error) {
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(authorities) {
+		return nil, errors.New("the CA file has no PEM certificate; check --tls-ca, or ssl.truststore in the client configuration")
+	}
+	return roots, nil
+}
+
+// certificateOf returns the source of the client certificate, which yields nil for none.
+func certificateOf(c clientfile.Config, report func(error)) (func() *tls.Certificate, error) {
+	if len(c.Certificate) == 0 {
+		return func() *tls.Certificate { return nil }, nil
+	}
+	first, err := parseKeyPair(c.Certificate, c.Key)
+	if c.ReadKeyPair == nil {
+		return func() *tls.Certificate { return first }, err
+	}
+	read := func() (*tls.Certificate, error) {
+		certificate, key, err := c.ReadKeyPair()
+		if err != nil {
+			return nil, err
+		}
+		return parseKeyPair(certificate, key)
+	}
+	return renewing(first, read, report), err
+}
+
+func parseKeyPair(certificate, key []byte) (*tls.Certificate, error) {
+	pair, err := tls.X509KeyPair(certificate, key)
+	if err != nil {
+		return nil, fmt.Errorf("invalid client certificate or key: %w", err)
+	}
+	return &pair, nil
+}
+
+func verifyChain(chain []*x509.Certificate, roots *x509.CertPool) error {
+	if len(chain) == 0 {
+		return errors.New("the broker sent no certificate")
+	}
+	options := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
+	for _, certificate := range chain[1:] {
+		options.Intermediates.AddCert(certificate)
+	}
+	_, err := chain[0].Verify(options)
+	return err
+}
