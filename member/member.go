@@ -155,8 +155,13 @@ func (m *Member) Client() *kgo.Client { return m.client }
 // input's error is [Permanent].
 //
 // If an output topic is deleted and recreated, writes fail with UNKNOWN_TOPIC_ID
-// for a few seconds, until the member has confirmed the new ID. These failures use
+// for a few seconds, until the member has adopted the new ID. These failures use
 // no attempt. Failures while the topic does not exist do.
+//
+// A write that cannot connect or log in uses no attempt either, for example while
+// a password or a certificate is rotated. Its partition is blocked until the write
+// succeeds, and [Member.Health] has the cause. A write that reaches
+// kgo.RecordDeliveryTimeout or kgo.RecordRetries does use an attempt.
 //
 // Produce returns an error, and writes nothing, if it is called elsewhere, the
 // call is canceled, [Progress] has marked the input, or a record is nil. In a

@@ -14,6 +14,7 @@
 //   - Options: the name and value of a kgo.Opt, a client's group [Settings], and
 //     the parts of a kgo.Offset.
 //   - Dialers that make kgo retry refused and closed connections.
+//   - [IsConnectFailure], which recognizes the errors of dials and logins.
 //   - [Connections], which closes a client's connections to a broker that hangs.
 //   - [Observe], which decodes a client's group requests and their responses on
 //     the wire, because kgo's hooks do not expose them.

@@ -104,6 +104,7 @@ func options() map[string]option {
 				return f(ctx, nil, nil) == errMarker
 			}),
 		"RequestRetries":         is(kgo.RequestRetries(7), "int64", int64(7)),
+		"RecordRetries":          is(kgo.RecordRetries(7), "int64", int64(7)),
 		"RequestTimeoutOverhead": is(kgo.RequestTimeoutOverhead(d), "time.Duration", d),
 		"RetryBackoffFn":         satisfies(kgo.RetryBackoffFn(func(int) time.Duration { return d }), "func(int) time.Duration", func(f func(int) time.Duration) bool { return f(1) == d }),
 		"RetryTimeoutFn":         satisfies(kgo.RetryTimeoutFn(func(int16) time.Duration { return d }), "func(int16) time.Duration", func(f func(int16) time.Duration) bool { return f(1) == d }),
@@ -142,7 +143,6 @@ func options() map[string]option {
 		"ProducerOnDataLossDetected":         {opt: kgo.ProducerOnDataLossDetected(nil)},
 		"RackAwarePartitioning":              {opt: kgo.RackAwarePartitioning()},
 		"RecordPartitioner":                  {opt: kgo.RecordPartitioner(nil)},
-		"RecordRetries":                      {opt: kgo.RecordRetries(1)},
 	}
 }
 

@@ -20,44 +20,54 @@ const refusalLifetime = 30 * time.Second
 type Refusal struct {
 	Err error
 	At  time.Time
-
-	superseded bool // a later connection to the broker had another outcome
 }
 
-// isCurrent reports whether the broker is still refusing connections outright.
-func (r Refusal) isCurrent() bool {
-	return kgox.IsRefusal(r.Err) && !r.superseded && time.Since(r.At) < refusalLifetime
+func (r Refusal) isRecent() bool { return time.Since(r.At) < refusalLifetime }
+
+// explainsMore prefers an error with a known cause, and then the later one.
+func (r Refusal) explainsMore(other Refusal) bool {
+	if kgox.IsRefusal(r.Err) != kgox.IsRefusal(other.Err) {
+		return kgox.IsRefusal(r.Err)
+	}
+	return r.At.After(other.At)
 }
 
-// A RefusalHook remembers each broker's last refusal. kgo retries those silently until a request times out. The
+// A RefusalHook remembers each broker's failed connections. kgo retries those silently until a request times out. The
 // zero value is ready to use.
 type RefusalHook struct {
 	mu      sync.Mutex
 	brokers map[int32]Refusal
+	failing map[int32]Refusal // the brokers whose last connection has failed, for any reason
 }
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.
 func (h *RefusalHook) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
 	err = kgox.ExplainRefusal(err)
-	interrupted := errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, kgo.ErrClientClosed)
-
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	refusal := h.brokers[broker.NodeID]
-	switch {
-	case kgox.IsRefusal(err):
-		refusal = Refusal{Err: err, At: time.Now()}
-	case interrupted && refusal.isCurrent(): // the request's own timeout must not hide its cause
-	case kgox.IsTimeout(err):
-		err = fmt.Errorf("a new connection timed out; check that the broker is reachable, and not at a connection limit (max.connections): %w", err)
-		refusal = Refusal{Err: err, At: time.Now()}
-	default:
-		refusal.superseded = true
-	}
 	if h.brokers == nil {
 		h.brokers = make(map[int32]Refusal)
+		h.failing = make(map[int32]Refusal)
 	}
-	h.brokers[broker.NodeID] = refusal
+	previous := h.failing[broker.NodeID]
+	isRefusing := previous.isRecent() && kgox.IsRefusal(previous.Err)
+	switch {
+	case err == nil:
+		delete(h.failing, broker.NodeID)
+		return
+	case kgox.IsRefusal(err):
+		h.brokers[broker.NodeID] = Refusal{Err: err, At: time.Now()}
+	case errors.Is(err, context.Canceled), errors.Is(err, kgo.ErrClientClosed):
+		return
+	case errors.Is(err, context.DeadlineExceeded) && isRefusing: // the request's own timeout must not hide its cause
+		return
+	case kgox.IsTimeout(err):
+		err = fmt.Errorf("a new connection timed out; check that the broker is reachable, and not at a connection limit (max.connections): %w", err)
+		h.brokers[broker.NodeID] = Refusal{Err: err, At: time.Now()}
+	default:
+		err = fmt.Errorf("cannot connect or log in to %s:%d: %w", broker.Host, broker.Port, err)
+	}
+	h.failing[broker.NodeID] = Refusal{Err: kgox.ConnectFailure(err), At: time.Now()}
 }
 
 // Of returns a broker's last refusal, even if it has accepted another connection since.
@@ -67,28 +77,29 @@ func (h *RefusalHook) Of(broker int32) Refusal {
 	return h.brokers[broker]
 }
 
-// Last returns the latest error of the brokers that are refusing connections, or nil.
+// Last returns the error of a broker to which new connections are failing, or nil.
 func (h *RefusalHook) Last() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var last Refusal
-	for _, refusal := range h.brokers {
-		if refusal.isCurrent() && refusal.At.After(last.At) {
+	for _, refusal := range h.failing {
+		if refusal.isRecent() && refusal.explainsMore(last) {
 			last = refusal
 		}
 	}
 	return last.Err
 }
 
-// Explain adds the refusal, if any, to the error of a request.
+// Explain adds the result of Last to the error of a request.
 func (h *RefusalHook) Explain(err error) error {
 	err = kgox.ExplainRefusal(err)
-	if kgox.IsRefusal(err) {
+	if kgox.IsRefusal(err) || kgox.IsConnectFailure(err) {
 		return err
 	}
 	last := h.Last()
 	timedOut := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, kgo.ErrRecordTimeout)
-	if timedOut && last != nil {
+	wasRetried := timedOut || kgo.IsRetryableBrokerErr(err)
+	if wasRetried && last != nil {
 		return fmt.Errorf("%w: %w", err, last)
 	}
 	return err

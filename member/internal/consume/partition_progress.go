@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/blocked"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/lifecycle"
@@ -86,7 +87,8 @@ func (p *partition) judgeLocked(now time.Time, f blocked.Facts, limits blocked.L
 		}
 	}
 	v := w.Judge(now, f, limits)
-	if errors.Is(v.Err, errUnacknowledged) && f.LastRefusal != nil { // kgo retries a refused connection silently
+	lacksCause := errors.Is(v.Err, errUnacknowledged) && !kgox.IsConnectFailure(v.Err)
+	if lacksCause && f.LastRefusal != nil { // kgo retries a refused connection silently
 		v.Err = fmt.Errorf("%w: %w", v.Err, f.LastRefusal)
 	}
 	if v.Err != nil && !v.Reported {
