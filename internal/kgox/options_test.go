@@ -128,7 +128,7 @@ func options() map[string]option {
 		"AutoCommitCallback":                 {opt: kgo.AutoCommitCallback(nil)},
 		"AutoCommitInterval":                 {opt: kgo.AutoCommitInterval(d)},
 		"AutoCommitMarks":                    {opt: kgo.AutoCommitMarks()},
-		"BalanceRacks":                       {opt: kgo.BalanceRacks()},
+		"BalanceRacks":                       is(kgo.BalanceRacks(), "bool", true),
 		"BlockRebalanceOnPoll":               {opt: kgo.BlockRebalanceOnPoll()},
 		"ConsumePartitions":                  {opt: kgo.ConsumePartitions(nil)},
 		"ConsumeTopics":                      {opt: kgo.ConsumeTopics("t")},
