@@ -8,7 +8,9 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,7 +20,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/inspect/metrics"
 	"github.com/groupkit/groupkit/internal/testutil/capture"
+	"github.com/groupkit/groupkit/internal/testutil/greynet"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 	"github.com/groupkit/groupkit/member"
@@ -31,11 +35,32 @@ func TestClusterChangesUnderTraffic(t *testing.T) {
 	for _, style := range []copyStyle{copyWithProduce, copyWithProduceSync, copyWithTransact} {
 		t.Run(string(style), func(t *testing.T) {
 			for random := range randomtest.Cases(t, 3) {
-				kafkatest.InVirtualTime(t, func(t *testing.T) { runClusterChanges(t, random, style) })
+				kafkatest.InVirtualTime(t, func(t *testing.T) { newChangingCluster(t, random, style).runChanges() })
 			}
 		})
 	}
 }
+
+// New connections fail or reach the wrong broker for minutes. No good record may reach OnFailure, and afterwards
+// the members, Lead, an election and the exporter must work again, as a plain kgo consumer does.
+func TestClusterChangesToConnections(t *testing.T) {
+	styles := []copyStyle{copyWithProduce, copyWithProduceSync, copyWithTransact}
+	faults := []kafkatest.CredentialFault{kafkatest.RefusedLogin, kafkatest.FailingProvider, kafkatest.UntrustedCertificate, misrouted}
+	for i, fault := range faults {
+		for j := range randomtest.Size(1, 2*len(styles)) {
+			style := styles[(i+j)%len(styles)]
+			quiet := (i+j)%2 == 0
+			t.Run(fmt.Sprintf("%s,%s,quiet=%t", fault, style, quiet), func(t *testing.T) {
+				for random := range randomtest.Cases(t, 1) {
+					kafkatest.InVirtualTime(t, func(t *testing.T) { newChangingCluster(t, random, style).runConnectionFault(fault, quiet) })
+				}
+			})
+		}
+	}
+}
+
+// misrouted stands for outdated DNS records in the list of faults.
+const misrouted kafkatest.CredentialFault = "misrouted"
 
 type copyStyle string
 
@@ -47,7 +72,7 @@ const (
 
 const changingPartitions = 3
 
-// A changingCluster is one run of TestClusterChangesUnderTraffic. The key of each record is its number.
+// A changingCluster is one run of these tests. The key of each record is its number.
 type changingCluster struct {
 	*kafkatest.Cluster
 	t      *testing.T
@@ -56,33 +81,121 @@ type changingCluster struct {
 	admin  *kgo.Client
 	sent   int
 	calls  capture.Counter[int]
+
+	credentials *kafkatest.Credentials
+	dns         *kafkatest.DNS
+	leaders     atomic.Int32 // running calls of the members' Lead
 }
 
-func runClusterChanges(t *testing.T, random *rand.Rand, style copyStyle) {
+func newChangingCluster(t *testing.T, random *rand.Rand, style copyStyle) *changingCluster {
 	c := &changingCluster{t: t, random: random, style: style}
 	c.Cluster = kafkatest.NewCluster(t, kfake.SeedTopics(changingPartitions, "in", "out", "dead"))
+	c.dns = c.NewDNS()
 	c.admin = c.NewClient(t)
-	ctx, stop := context.WithCancel(t.Context())
-	var running sync.WaitGroup
-	defer running.Wait()
-	defer stop()
+	return c
+}
 
+// start calls run in the background until the test ends.
+func (c *changingCluster) start(run func(context.Context) error) {
+	var running sync.WaitGroup
+	c.t.Cleanup(running.Wait)
+	running.Go(func() {
+		if err := run(c.t.Context()); err != nil {
+			c.t.Errorf("got %v from the run, want nil", err)
+		}
+	})
+}
+
+func (c *changingCluster) startMembers() (members []*member.Member) {
 	cfg := c.config()
-	var members []*member.Member
 	for range 2 {
 		m, err := member.New(cfg)
 		c.must(err)
 		members = append(members, m)
-		running.Go(func() {
-			if err := c.copy(ctx, m); err != nil {
-				t.Errorf("got %v from the run, want nil", err)
-			}
-		})
+		c.start(func(ctx context.Context) error { return c.copy(ctx, m) })
 	}
 	time.Sleep(20 * time.Second)
+	return members
+}
 
+// countLeaders returns a Lead function that counts its running calls.
+func countLeaders(leaders *atomic.Int32) func(context.Context, member.Term) error {
+	return func(ctx context.Context, _ member.Term) error {
+		leaders.Add(1)
+		defer leaders.Add(-1)
+		<-ctx.Done()
+		return nil
+	}
+}
+
+// startOthers starts an election, the exporter and a plain kgo consumer. check expects them to be up to date.
+func (c *changingCluster) startOthers() (check func()) {
+	var elected atomic.Int32
+	election, err := member.Elect("election", member.ElectionConfig{Client: c.options(), Lead: countLeaders(&elected), Logger: c.logger()})
+	c.must(err)
+	c.t.Cleanup(func() { c.must(election.Close(context.Background())) })
+
+	exporter := metrics.New(c.NewClient(c.t, c.options()...), metrics.Options{Groups: []string{"g"}, Logger: c.logger()})
+	c.start(exporter.Run)
+
+	plain := c.NewClient(c.t, append(c.options(), kgo.ConsumerGroup("plain"), kgo.ConsumeTopics("in"))...)
+	var consumed capture.Records
+	c.start(func(ctx context.Context) error {
+		for ctx.Err() == nil {
+			consumed.Add(plain.PollFetches(ctx).Records()...)
+		}
+		return nil
+	})
+
+	return func() {
+		if got := consumed.Distinct(); got != c.sent {
+			c.t.Errorf("got %d records with plain kgo, want %d", got, c.sent)
+		}
+		if got := elected.Load(); got != 1 {
+			c.t.Errorf("got %d leaders of the election, want 1", got)
+		}
+		text := string(exporter.Text())
+		if !strings.Contains(text, `groupkit_group_lag{group="g"} 0`) || strings.Contains(text, "groupkit_group_look_failed{") {
+			c.t.Errorf("got the metrics %s, want no lag and no failed poll", text)
+		}
+	}
+}
+
+func (c *changingCluster) runConnectionFault(fault kafkatest.CredentialFault, quiet bool) {
+	var lifetime time.Duration
+	if !quiet {
+		lifetime = 90 * time.Second // so that connections in use need a login too
+	}
+	c.credentials = kafkatest.NewCredentials(c, lifetime)
+	checkOthers := c.startOthers()
+	members := c.startMembers()
+	c.send(15)
+	if quiet {
+		time.Sleep(70 * time.Second) // kgo closes idle connections
+	}
+	if fault == misrouted {
+		c.dns.Misroute()
+	} else {
+		c.credentials.Break(fault)
+	}
+	for range 12 {
+		c.send(3)
+		time.Sleep(10 * time.Second)
+	}
+	c.credentials.Renew()
+	c.dns.Update()
+	c.send(15)
+	time.Sleep(90 * time.Second)
+	c.checkRecords(0)
+	c.checkStatus(members)
+	checkOthers()
+}
+
+func (c *changingCluster) runChanges() {
+	c.credentials = kafkatest.NewCredentials(c, 0)
+	members := c.startMembers()
 	for _, change := range c.changes() {
-		c.send(random.IntN(3) * 15) // without records, some clients are created only after the change
+		c.send(c.random.IntN(3) * 15) // without records, some clients are created only after the change
 		change()
 	}
 	first := c.sent
@@ -101,17 +214,31 @@ func (c *changingCluster) must(err error) {
 	}
 }
 
-func (c *changingCluster) config() member.Config {
+func (c *changingCluster) logger() *slog.Logger {
+	return slog.New(slog.NewTextHandler(c.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+}
+
+// options returns the options of a client that the faults affect.
+func (c *changingCluster) options() []kgo.Opt {
 	// After a recreation, kgo may repeat a fetch without a pause. Without latency, that would stop the virtual clock.
-	link := c.NewLink(c.t)
+	link := greynet.Over(c.dns.Dial)
+	c.t.Cleanup(link.Close)
 	link.SetLatency(10*time.Millisecond, 0)
-	cfg := member.Config{
-		Group: "g", Topics: []string{"in"}, DeadLetterTopic: "dead", Attempts: 1,
-		Client: c.Client(kgo.SeedBrokers(c.ListenAddrs()[2]), kgo.Dialer(link.Dial),
-			kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(2*time.Second)),
-		OnFailure: func(context.Context, member.Failure) member.Decision { return member.DeadLetter },
+	opts := c.Client(kgo.SeedBrokers(c.ListenAddrs()[2]), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(2*time.Second))
+	return append(opts, c.credentials.Opts(link.Dial)...)
+}
+
+func (c *changingCluster) onFailure(_ context.Context, f member.Failure) member.Decision {
+	if number, _ := strconv.Atoi(string(f.Records[0].Key)); !c.isBad(number) {
+		c.t.Errorf("got the good record %d in OnFailure with %v, want only bad records", number, f.Err)
 	}
-	cfg.Logger = slog.New(slog.NewTextHandler(c.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+	return member.DeadLetter
+}
+
+func (c *changingCluster) config() member.Config {
+	cfg := member.Config{Group: "g", Topics: []string{"in"}, DeadLetterTopic: "dead", Attempts: 1, Client: c.options(), OnFailure: c.onFailure}
+	cfg.Logger = c.logger()
+	cfg.Lead = countLeaders(&c.leaders)
 	cfg.OnEvent = func(e member.Event) {
 		usedAttempt := e.Kind == member.EventHandlerFailed && e.Attempt > 0
 		if usedAttempt && errors.Is(e.Err, kerr.UnknownTopicID) {
@@ -252,6 +379,9 @@ func (c *changingCluster) checkStatus(members []*member.Member) {
 			c.t.Errorf("got Health %q with %d partitions, want it ready, without an error and with %d", h, h.Owned, assigned[id])
 		}
 		states = append(states, m.State())
+	}
+	if got := c.leaders.Load(); got != 1 {
+		c.t.Errorf("got %d running calls of Lead, want 1", got)
 	}
 	slices.Sort(states)
 	if want := []member.State{member.StateFollowing, member.StateLeading}; !slices.Equal(states, want) {
