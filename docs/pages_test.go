@@ -63,6 +63,7 @@ var imports = map[string]string{
 	"http":       "net/http",
 	"inspect":    "github.com/groupkit/groupkit/inspect",
 	"json":       "encoding/json",
+	"kerr":       "github.com/twmb/franz-go/pkg/kerr",
 	"kgo":        "github.com/twmb/franz-go/pkg/kgo",
 	"math":       "math",
 	"member":     "github.com/groupkit/groupkit/member",
