@@ -171,7 +171,14 @@ func (l *localSearch) better(heavy, light int32, give, back float64, best *step)
 	if withinTolerance && left <= l.loads[light] {
 		return peak, false
 	}
-	return peak, l.exceedsNoise(heavy, light, peak, give+back)
+	return peak, l.exceedsNoise(heavy, light, peak, give+back) || l.canMakeRoom(light, weight)
+}
+
+// canMakeRoom reports whether all units of m are much lighter than weight. Taking that weight may gain little by
+// itself, but m can then pass its own units on.
+func (l *localSearch) canMakeRoom(m int32, weight float64) bool {
+	held := l.held[m]
+	return len(held) == 0 || l.weight[held[0]] < weight/2
 }
 
 // exceedsNoise reports whether the two loads differ by more than noise, and whether a step relieves heavy by

@@ -33,8 +33,8 @@ type Candidate struct {
 // With weights, balance is judged by what the rule allows. A member's fair share
 // (see [Balanced.Tolerance]) is its load in the most even distribution that
 // follows the rule, so an idle canary does not make the others look overloaded.
-// Owned partitions also stay unless two members' loads differ by Tolerance, and a
-// move or swap between them gains Tolerance times the weight that it moves.
+// Owned partitions also stay if a move or swap would only shift the excess to a
+// member that cannot pass it on.
 //
 // A rule is no guarantee of isolation. If it accepts nobody, the partition goes
 // to a member that it rejected, and [Plan.Unmet] lists that with

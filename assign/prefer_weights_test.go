@@ -197,3 +197,32 @@ func BenchmarkPreferWeighted(b *testing.B) {
 		}
 	}
 }
+
+// Moving one heavy partition gains little by itself. The gain comes when its receiver passes light ones on.
+func TestPreferSeparatesTwoHeavyPartitions(t *testing.T) {
+	var g assign.Group
+	var weights []float64
+	add := func(id string, count int, weight float64) {
+		owned := assign.TopicPartitions{Topic: "t"}
+		for range count {
+			owned.Partitions = append(owned.Partitions, int32(len(weights)))
+			weights = append(weights, weight)
+		}
+		g.Members = append(g.Members, assign.Member{ID: id, Topics: []string{"t"}, Owned: []assign.TopicPartitions{owned}})
+	}
+	add("canary", 1, 1)
+	add("hot", 2, 100)
+	for i := range 6 {
+		add(fmt.Sprint("stable-", i), 96, 1)
+	}
+	g.Topics = []assign.Topic{{Name: "t", Partitions: int32(len(weights)), Weights: weights}}
+
+	canary := assign.Prefer("canary", func(c assign.Candidate) bool { return (c.Member.ID == "canary") == (c.Partition == 0) })
+	plan, err := canary.Assign(g)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if owners := plan.Assignment.Owners()["t"]; owners[1] == owners[2] {
+		t.Errorf("%s has both heavy partitions, want them apart", owners[1])
+	}
+}
