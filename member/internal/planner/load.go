@@ -33,13 +33,14 @@ func (p *Planner) CheckLoad(ctx context.Context, r *Rebalance, s kgox.Settings) 
 		group.Members[i].Owned = r.sent.Assignment[m.ID]
 	}
 	balanced.MaxMoves = 0 // the first moves alone may gain little
-	return safecall.Call(ctx, p.dryRun, p.timeout(s), func(ctx context.Context) (LoadCheck, error) {
-		select {
-		case p.ruleInUse <- struct{}{}:
-			defer func() { <-p.ruleInUse }()
-		case <-ctx.Done():
-			return LoadCheck{}, ctx.Err()
-		}
+	select {
+	case p.ruleInUse <- struct{}{}:
+		defer func() { <-p.ruleInUse }()
+	case <-ctx.Done():
+		return LoadCheck{}, ctx.Err()
+	}
+	// A call that the end of the term abandoned would make the guard reject the next rebalance's.
+	return safecall.Call(context.WithoutCancel(ctx), p.assignor, p.timeout(s), func(context.Context) (LoadCheck, error) {
 		next, err := balanced.Assign(group)
 		if err != nil {
 			return LoadCheck{}, err
@@ -50,7 +51,7 @@ func (p *Planner) CheckLoad(ctx context.Context, r *Rebalance, s kgox.Settings) 
 }
 
 // suspendDryRuns keeps CheckLoad from calling a rule until resume is called. It waits at most limit for a call
-// in flight, so that a rule that hangs cannot stop the rebalance.
+// in flight, so that a rule that hangs cannot stop the rebalance. The assignor's guard then causes a fallback.
 func (p *Planner) suspendDryRuns(limit time.Duration) (resume func()) {
 	select {
 	case p.ruleInUse <- struct{}{}:

@@ -165,8 +165,10 @@ func TestCheckLoadReportsAFailingRule(t *testing.T) {
 				t.Errorf("got the error %v, want one with %q", err, want)
 			}
 			g.reassign()
-			if g.adopted.failure != nil {
-				t.Errorf("got %v in the next rebalance, want no failure", g.adopted.failure)
+			// A rule that is still running must not be called again.
+			wantFallback := want == "did not return"
+			if fellBack := g.adopted.failure != nil; fellBack != wantFallback {
+				t.Errorf("got the failure %v in the next rebalance, want a fallback: %t", g.adopted.failure, wantFallback)
 			}
 		})
 	}

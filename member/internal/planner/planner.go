@@ -65,12 +65,12 @@ type Config struct {
 
 // A Planner holds the state that outlasts a rebalance.
 type Planner struct {
-	cfg                                     Config
-	weights, load, assignor, onPlan, dryRun *safecall.Guard
-	ruleInUse                               chan struct{} // a lock, because a rule need not be safe for concurrent use
-	counts                                  partitionCounts
-	retries                                 retryBackoff // used only by kgo's group goroutine
-	warnedAboutRacks                        bool         // likewise
+	cfg                             Config
+	weights, load, assignor, onPlan *safecall.Guard
+	ruleInUse                       chan struct{} // a lock, because a rule need not be safe for concurrent use
+	counts                          partitionCounts
+	retries                         retryBackoff // used only by kgo's group goroutine
+	warnedAboutRacks                bool         // likewise
 }
 
 // New returns a planner.
@@ -82,7 +82,6 @@ func New(cfg Config) *Planner {
 		load:      guard(cfg.WeightsName),
 		assignor:  guard("the assignor"),
 		onPlan:    guard("OnPlan"),
-		dryRun:    guard("the assignor"),
 		ruleInUse: make(chan struct{}, 1),
 	}
 }
