@@ -36,6 +36,7 @@ type cache struct {
 	standbys []int32
 	kept     []int32
 	keptAt   time.Time // when kept was last set or found overdue
+	overdue  int       // how often the same copies were found overdue
 	entries  map[key]*entry
 	closed   bool
 }
@@ -72,17 +73,24 @@ func (c *cache) setStandbys(numbers []int32) {
 func (c *cache) setKept(numbers []int32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if !slices.Equal(numbers, c.kept) {
+		c.overdue = 0
+	}
 	c.kept = numbers
 	c.keptAt = time.Now()
 }
 
-// takeOverdue returns the kept numbers, once for each retention period that passes without a new plan.
+// takeOverdue returns the kept numbers after a retention period without a new plan. That wait doubles while they
+// stay the same, so that a stuck rollout causes few rebalances.
 func (c *cache) takeOverdue() []int32 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if time.Since(c.keptAt) < c.retention {
+	const maxDoublings = 4
+	wait := c.retention << min(c.overdue, maxDoublings)
+	if time.Since(c.keptAt) < wait {
 		return nil
 	}
+	c.overdue++
 	c.keptAt = time.Now()
 	return c.kept
 }

@@ -149,3 +149,21 @@ func TestCacheUnlocksAfterAPanicInOpen(t *testing.T) {
 	}()
 	_, _ = c.open(t.Context(), firstOrders)
 }
+
+func TestKeptCopiesAreCheckedEverLessOften(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCache(nil, time.Minute, slog.New(slog.DiscardHandler))
+		c.setKept([]int32{1})
+		var minutes []int
+		for minute := range 60 {
+			if kept := c.takeOverdue(); kept != nil {
+				minutes = append(minutes, minute)
+				c.setKept(kept)
+			}
+			time.Sleep(time.Minute)
+		}
+		if want := []int{1, 3, 7, 15, 31, 47}; !slices.Equal(minutes, want) {
+			t.Errorf("got checks in the minutes %v, want %v", minutes, want)
+		}
+	})
+}
