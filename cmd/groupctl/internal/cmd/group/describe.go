@@ -106,7 +106,10 @@ and READ on __consumer_offsets. A groupkit leader with Announce is shown without
 				return answer, err
 			},
 			HasData: func(rows []inspect.Group) bool { return len(rows) > 0 },
-			Table:   func(t *output.Table, groups []inspect.Group) { groupTables(t, groups, partitions) },
+			Table: func(t *output.Table, groups []inspect.Group) {
+				warnOfUncounted(s, groups)
+				groupTables(t, groups, partitions)
+			},
 		}))
 	}
 	return command

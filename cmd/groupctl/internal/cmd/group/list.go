@@ -36,7 +36,8 @@ have committed offsets or assigned partitions in that topic.
 
 --lag adds consumer lag in records. If any group has lag, it also shows the AGE of the oldest
 unprocessed record, and the time until retention can delete that record (LOST-IN). A trailing
-+ means that the value is unknown for some partitions.
++ means that the value is unknown for some partitions. LAG omits partitions without a committed
+offset, with a warning if they are assigned and hold records.
 
 TRANSACTIONS-OF marks a group that only stores the transactional offsets of the named group,
 which uses transact.Run. Its lag means nothing.
@@ -104,6 +105,9 @@ AGE needs READ on those topics, and LOST-IN needs DESCRIBE_CONFIGS.`,
 					s.Say("no matching group was found; brokers omit groups that you are not authorized to describe")
 				default:
 					s.Say("no group was found; brokers omit groups that you are not authorized to describe, and list none briefly after a restart")
+				}
+				if lag {
+					warnOfUncounted(s, groups)
 				}
 				groupListTable(t, groups, lag)
 			},
