@@ -156,3 +156,33 @@ func (c *coordinatorWatch) findRejected(ctx context.Context) {
 		}
 	}
 }
+
+// offlineGroups returns a problem if watched groups may be in a partition of __consumer_offsets without
+// a leader. No broker is polled for such groups, so no request fails.
+func (w *watcher) offlineGroups(known layout, offsets *rpc.OffsetsTopic) []problem.Problem {
+	if !w.opts.Groups || len(known.offsets) == 0 {
+		return nil
+	}
+	if len(w.opts.GroupNames) == 0 {
+		return rpc.OfflineProblems(offsets, "groups without a coordinator are not shown")
+	}
+	var names []string
+	for _, name := range w.opts.GroupNames {
+		if _, leader := known.place(name); leader < 0 {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return rpc.OfflineProblems(offsets, "there is no coordinator for "+problem.FewOf(names))
+}
+
+// offlineSeen reports the result of offlineGroups to the differ.
+func offlineSeen(d *watch.Differ, offline []problem.Problem, at time.Time) []watch.Event {
+	if len(offline) == 0 {
+		return d.Saw(partGroups, nil, kindCoordinators, at)
+	}
+	p := offline[0]
+	return d.Failed(watch.FailedLook{At: at, Part: partGroups, Of: kindCoordinators, Code: string(p.Code), Message: p.Message})
+}
