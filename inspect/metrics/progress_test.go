@@ -6,7 +6,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect/metrics"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
@@ -97,4 +100,31 @@ func TestStallsIgnoreRecordTimestamps(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The lag is a single offset, so the log must be examined although lag polls rarely find an owner.
+func TestCrashLoopOfShortLivedMembersIsAStall(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		const stalled = `groupkit_group_stalled_partitions{group="billing"}`
+		fake := newFake(t)
+		// The fake coordinator writes no generations, so Watch must not wait for them.
+		fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: "__consumer_offsets", Err: kerr.TopicAuthorizationFailed, Count: -1})
+		produce(t, fake, 1)
+		commit(t, fake, "billing", 0)
+		exporter := start(t, fake.NewClient(t), metrics.Options{Rate: 10})
+		time.Sleep(13 * time.Second)
+		for range 4 {
+			stop := join(t, fake, "billing")
+			time.Sleep(6 * time.Second)
+			stop()
+			time.Sleep(24 * time.Second)
+		}
+		if got := scrape(t, exporter)[stalled]; got != 1 {
+			t.Errorf("got %v stalled partitions after four crashes, want 1", got)
+		}
+		time.Sleep(2 * time.Minute)
+		if got := scrape(t, exporter)[stalled]; got != 0 {
+			t.Errorf("got %v stalled partitions after the restarts ceased, want 0", got)
+		}
+	})
 }

@@ -299,7 +299,7 @@ type LagChange struct {
 	// Stalled is true when the partition stalls, and false when the stall ends.
 	Stalled bool `json:"stalled"`
 	// Abandoned reports that the stall ended without progress, because the partition has had no
-	// owner for ten minutes, or its topic or offset was deleted.
+	// owner for ten minutes, the restarts of a crash loop have ceased, or its topic or offset was deleted.
 	Abandoned bool `json:"abandoned,omitempty"`
 	// Committed is the committed offset, End is the high watermark, and Lag is the distance between
 	// them. If the group has never committed, Committed is -1 and Lag counts the offsets written
@@ -329,7 +329,8 @@ type LagChange struct {
 type SightChange struct {
 	// Part names the data that was polled:
 	//
-	//   - "partitions", "controller", "groups" or "offsets";
+	//   - "partitions", "controller", "groups" or "offsets". Without a Node, "groups" means the
+	//     groups whose partition of __consumer_offsets has no leader;
 	//   - "controllers": the active controller, polled through the controllers' own listeners;
 	//   - "elr": the eligible leader replicas of under-replicated partitions;
 	//   - "log": the records of __consumer_offsets;

@@ -287,6 +287,9 @@ func (d *Differ) groupEvents(state *groupState, now Group, poll GroupsLook) []Ev
 	}
 	state.settledAt, state.unsettledAt = at, time.Time{}
 	if !d.waitsForLog(state, poll) {
+		if state.pending != nil {
+			d.countDepartures(state.reported, now, at)
+		}
 		events = append(events, state.reportFromPolls()...)
 	}
 	return events

@@ -15,6 +15,8 @@ type backlog struct {
 	committed int64
 	at        time.Time // of the last poll
 	clock     progress.Clock
+	// peers were the members at the last departure that the clock counted.
+	peers map[string]Member
 	// stall is the reported stall, or nil, and since is when it began.
 	stall *LagChange
 	since time.Time
@@ -24,8 +26,12 @@ type backlog struct {
 //
 // A partition is stalled once it has had waiting records but no new commit for [Config.StallAfter].
 // Only time in which the partition has an owner counts. That time adds up across rebalances and
-// owners, so a consumer in a crash loop also causes a stall. A record in a retry topic counts as
-// waiting only once it is due.
+// owners. A record in a retry topic counts as waiting only once it is due.
+//
+// In a crash loop, the time without an owner counts too. A crash loop is three departures of the
+// partition's owner at one committed offset, where each owner joined after the previous one left. It
+// ends once no owner has come for twice the time that the last three departures spanned, and at least
+// a minute.
 //
 // A stall ends when the committed offset changes or no record is waiting. It also ends if the
 // partition has had no owner, or has not been polled, for ten minutes. While a stall lasts, it is
@@ -62,6 +68,26 @@ func (d *Differ) Offsets(poll OffsetsLook) []Event {
 	return append(events, expire(lags, poll.At)...)
 }
 
+// countDepartures notes the backlogs whose owner left between two generations of a group. Members that
+// shut down one after another count once, although each inherits the partition.
+func (d *Differ) countDepartures(before, now Group, at time.Time) {
+	lags := d.lags[now.Group]
+	if len(lags) == 0 {
+		return
+	}
+	owned, _ := owners(before)
+	membersBefore, membersNow := membersByID(before), membersByID(now)
+	for key, b := range lags {
+		owner, wasOwned := owned[key]
+		_, stays := membersNow[owner]
+		_, isPeer := b.peers[owner]
+		if wasOwned && !stays && !isPeer {
+			b.clock.Depart(at)
+			b.peers = membersBefore
+		}
+	}
+}
+
 func (o Offset) lag() int64 { return max(o.End-max(o.Committed, o.From, 0), 0) }
 
 func (o Offset) isWaiting() bool { return o.lag() > 0 && !o.CaughtUp }
@@ -73,6 +99,7 @@ func (b *backlog) update(poll OffsetsLook, o Offset, owned bool, stallAfter time
 	b.committed, b.at = o.Committed, poll.At
 	if moved || !waiting {
 		b.clock = progress.Clock{}
+		b.peers = nil
 	}
 	if waiting {
 		b.clock.Observe(poll.At, owned)
@@ -90,7 +117,7 @@ func (b *backlog) update(poll OffsetsLook, o Offset, owned bool, stallAfter time
 		change.Transaction = o.Transaction
 	} else {
 		change.Owner = b.stall.Owner
-		change.Abandoned = waiting && !moved && b.clock.Since().IsZero()
+		change.Abandoned = waiting && !moved && !owned
 		b.stall = nil
 	}
 	change.For = Millis(poll.At.Sub(b.since))

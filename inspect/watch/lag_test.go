@@ -48,7 +48,7 @@ func TestWhenAPartitionStalls(t *testing.T) {
 		poll func(second int) (string, []Offset)
 		want []string
 	}{
-		{"a crash loop", func(s int) (string, []Offset) { return ownerIf(s%60 < 20, s), stuck }, []string{"180: stalled, 3m0s"}},
+		{"a crash loop", func(s int) (string, []Offset) { return ownerIf(s%60 < 20, s), stuck }, []string{"140: stalled, 2m20s"}},
 		{"a deployment with four minutes of downtime", func(s int) (string, []Offset) {
 			return ownerIf(s < 20 || s > 260, s), []Offset{{Topic: "orders", Committed: int64(max(s, 280)), End: 2000}}
 		}, nil},

@@ -50,7 +50,7 @@ func (d *Differ) Records(read RecordsLook) []Event {
 		state, known := d.groups.known[record.Group]
 		usesRecords := known && (state.followsLog || state.absent)
 		if usesRecords && !caughtUp[record.Group] {
-			events = append(events, recordEvents(state, record, read.Answered)...)
+			events = append(events, d.recordEvents(state, record, read.Answered)...)
 		}
 	}
 	for name, state := range d.groups.known {
@@ -173,7 +173,7 @@ func (s *groupState) skipRecords() {
 // recordEvents compares a record with the group's reported state. It returns no
 // events for a rewritten record, or for the initial record that precedes the
 // first join.
-func recordEvents(state *groupState, record GroupRecord, at time.Time) []Event {
+func (d *Differ) recordEvents(state *groupState, record GroupRecord, at time.Time) []Event {
 	if record.Tombstone {
 		state.applyTombstone()
 		return nil
@@ -226,6 +226,7 @@ func recordEvents(state *groupState, record GroupRecord, at time.Time) []Event {
 		change.NotStable = notStableByRecord(state, record, at)
 	}
 	state.attributeToLoad(change, before, now)
+	d.countDepartures(before, now, at)
 	state.completeGeneration(now, at)
 	return append(events, Event{Kind: KindGeneration, At: at, After: after, Generation: change})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/inspect/internal/progress"
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/inspect/watch"
@@ -48,9 +49,18 @@ type watchedGroup struct {
 	hidden bool
 	// topics are the members' subscribed and assigned topics at the last poll.
 	topics []string
-	// assigned has the members' partitions when the group was last stable. It is replaced, never
-	// modified.
-	assigned rpc.PartitionSet
+	// assigned has the members' partitions at assignedAt, when the group was last stable. It is
+	// replaced, never modified.
+	assigned   rpc.PartitionSet
+	assignedAt time.Time
+}
+
+// setAssigned records a generation. A group without members keeps its last assignment for a while,
+// because the members of a crash loop are rarely there when the lag is polled.
+func (g *watchedGroup) setAssigned(members []watch.Member) {
+	if len(members) > 0 || time.Since(g.assignedAt) > progress.Abandoned {
+		g.assigned, g.assignedAt = Assigned(members), time.Now()
+	}
 }
 
 // watchCoordinators runs a coordinatorWatch for each live broker.
@@ -304,7 +314,7 @@ func (c *coordinatorWatch) confirmType(name, groupType string, snapshot *watch.G
 	known.hidden = false
 	known.topics = topicsOfMembers(group.Members)
 	if group.Settled() {
-		known.assigned = Assigned(group.Members)
+		known.setAssigned(group.Members)
 	}
 	if len(c.layout.offsets) > 0 {
 		partition, _ := c.layout.place(name)

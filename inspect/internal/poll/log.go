@@ -303,7 +303,7 @@ func (l *logTail) process(p *kmsg.FetchResponseTopicPartition, inflater kgo.Deco
 	return nil
 }
 
-// record decodes a record if its group is watched.
+// record decodes a record, and notes its assignment, if its group is watched.
 func (l *logTail) record(r *kgo.Record) (watch.GroupRecord, bool) {
 	if r.Attrs.IsControl() {
 		return watch.GroupRecord{}, false // a transaction marker
@@ -314,7 +314,7 @@ func (l *logTail) record(r *kgo.Record) (watch.GroupRecord, bool) {
 	}
 	name := strings.Clone(key.Group)
 	l.mu.Lock()
-	_, watched := l.names[name]
+	group, watched := l.names[name]
 	l.mu.Unlock()
 	if !watched {
 		return watch.GroupRecord{}, false
@@ -325,5 +325,8 @@ func (l *logTail) record(r *kgo.Record) (watch.GroupRecord, bool) {
 	}
 	record := watchedRecord(entry)
 	record.Group = name
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	group.setAssigned(record.Members) // polls miss short-lived members
 	return record, true
 }

@@ -232,8 +232,8 @@ func addAges(events []watch.Event, stuck map[rpc.PartitionID]stuck) []watch.Even
 	return events
 }
 
-// membersOf returns the topics and the assigned partitions of a group's members. The caller must
-// not modify them.
+// membersOf returns the topics and the assigned partitions of a group's members; see
+// [watchedGroup.setAssigned]. The caller must not modify them.
 func (l *lagPoll) membersOf(group string) (topics []string, assigned rpc.PartitionSet) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

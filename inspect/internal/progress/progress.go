@@ -8,7 +8,8 @@
 //   - The group makes progress when its committed offset changes. Rebalances and new owners are not
 //     progress.
 //   - A partition is stalled if it has had a backlog and an owner for a given time, in total,
-//     without progress.
+//     without progress. Members in a crash loop own it only briefly, so after three departures the
+//     time without an owner counts too, for as long as the restarts continue.
 package progress
 
 import "time"
@@ -68,6 +69,7 @@ const Abandoned = 10 * time.Minute
 type Clock struct {
 	since, at, ownedAt time.Time
 	owned              time.Duration
+	departures         departures
 }
 
 // Observe records that the backlog is still waiting at the given time, and whether the partition
@@ -81,8 +83,19 @@ func (c *Clock) Observe(at time.Time, owned bool) {
 		c.owned, c.ownedAt = c.owned+at.Sub(c.at), at
 	case at.Sub(c.ownedAt) > Abandoned:
 		*c = Clock{}
+	case c.departures.haveCeased(at):
+		c.departures = departures{}
 	}
 	c.at = at
+}
+
+// Depart records that the backlog's owner went away. It starts the clock if no observation saw that owner.
+func (c *Clock) Depart(at time.Time) {
+	if c.since.IsZero() {
+		c.since, c.at = at, at
+	}
+	c.ownedAt = c.at
+	c.departures.add(at)
 }
 
 // Since returns when the clock started, or zero if it has not.
@@ -100,7 +113,8 @@ func (c *Clock) Waited(due time.Time) time.Duration {
 	return c.at.Sub(c.since)
 }
 
-// Stalled reports whether the backlog has waited under an owner for at least after.
+// Stalled reports whether the backlog has waited for at least after, under an owner or in a crash loop.
 func (c *Clock) Stalled(due time.Time, after time.Duration) bool {
-	return min(c.owned, c.Waited(due)) >= after
+	isAttended := c.owned >= after || c.departures.isLoop(due)
+	return isAttended && c.Waited(due) >= after
 }

@@ -41,6 +41,9 @@ broker at most --rate requests per second, regardless of the number of groups or
 brokers do not respond, the last values are kept, and separate metrics report the error and
 the time of the last successful poll.
 
+A crash loop at one offset counts as a stall. So does a frequent job that leaves records waiting
+on purpose: pass its group to --exclude.
+
 /healthz returns 200 while the exporter is working, even if Kafka is down.
 
 Needs DESCRIBE on the groups and their topics. Precise lag in seconds needs READ on the topics.
