@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -20,6 +21,10 @@ const (
 	// lookupBudget limits the lookups in all partitions together, down to minLookups in each.
 	lookupBudget = 20_000
 	minLookups   = 6
+	// maxPauseLookups is how many of a partition's lookups may be at its owner's commits in other partitions.
+	maxPauseLookups = 12
+	// The step between two lookups is their age divided by fineSteps, or in a pause by coarseSteps.
+	fineSteps, coarseSteps = 8, 2
 )
 
 // A timeLookup finds the first record of a partition at or after a time.
@@ -81,7 +86,7 @@ func (in *Inspector) lookUpTimesAt(ctx context.Context, leader int32, partitions
 }
 
 // firstArrivals returns the first record that each partition received after the given time.
-// Partitions without one, or whose leader does not respond, are omitted.
+// Its offset is negative if there is none. Partitions whose leader does not respond are omitted.
 func (in *Inspector) firstArrivals(ctx context.Context, after map[rpc.PartitionID]time.Time) map[rpc.PartitionID]timedOffset {
 	times := map[rpc.PartitionID][]time.Time{}
 	for p, at := range after {
@@ -89,9 +94,7 @@ func (in *Inspector) firstArrivals(ctx context.Context, after map[rpc.PartitionI
 	}
 	arrived := map[rpc.PartitionID]timedOffset{}
 	for p, lookups := range in.lookUpTimes(ctx, times) {
-		if first := lookups[0].first; first.offset >= 0 {
-			arrived[p] = first
-		}
+		arrived[p] = lookups[0].first
 	}
 	return arrived
 }
@@ -99,14 +102,20 @@ func (in *Inspector) firstArrivals(ctx context.Context, after map[rpc.PartitionI
 // lookupTimes returns the times at which the log end offsets of lagging partitions are needed, latest
 // first and by their producers' clocks. The first two are those of samples, which test the timestamps.
 func (f *groupFacts) lookupTimes(group *Group) map[rpc.PartitionID][]time.Time {
+	byOwner := f.advancesByOwner(group)
 	all := map[rpc.PartitionID][]time.Time{}
 	for _, row := range group.Lag.Partitions {
 		p := row.id()
 		ends := f.samples.ends(p)
-		if !hasDueRecord(row) || len(ends) == 0 {
+		_, isUncommitted := f.arrivals[p]
+		mayWait := hasDueRecord(row) || isUncommitted
+		if !mayWait || len(ends) == 0 {
 			continue
 		}
-		commits := spacedAdvances(f.commits.all[p], ends[0].At)
+		advances := advanceTimes(f.commits.all[p])
+		commits := spacedTimes(advances, ends[0].At, fineSteps)
+		commits = append(commits, duringPauses(byOwner[wire.OrEmpty(row.Member)], advances)...)
+		slices.SortFunc(commits, func(a, b time.Time) int { return b.Compare(a) })
 		for _, at := range append([]time.Time{ends[len(ends)-1].At, ends[0].At}, commits...) {
 			all[p] = append(all[p], at.Add(f.clocks.producerAhead(p)))
 		}
@@ -118,17 +127,51 @@ func (f *groupFacts) lookupTimes(group *Group) map[rpc.PartitionID][]time.Time {
 	return all
 }
 
-// spacedAdvances selects times at which the committed offset changed, from before backwards.
-func spacedAdvances(commits []explain.TimedOffset, before time.Time) []time.Time {
+// advancesByOwner selects times before the first sample at which each member advanced any of its partitions.
+func (f *groupFacts) advancesByOwner(group *Group) map[string][]time.Time {
+	byOwner := map[string][]time.Time{}
+	for _, row := range group.Lag.Partitions {
+		if row.Member != nil {
+			byOwner[*row.Member] = append(byOwner[*row.Member], advanceTimes(f.commits.all[row.id()])...)
+		}
+	}
+	for owner, times := range byOwner {
+		slices.SortFunc(times, time.Time.Compare)
+		times = spacedTimes(times, f.samples[0].at, coarseSteps)
+		byOwner[owner] = times[:min(len(times), maxPauseLookups)]
+	}
+	return byOwner
+}
+
+// duringPauses returns the times that are not close to any of a partition's advances.
+func duringPauses(times, advances []time.Time) []time.Time {
+	return slices.DeleteFunc(slices.Clone(times), func(at time.Time) bool {
+		next, _ := slices.BinarySearchFunc(advances, at.Add(-minLookupStep), time.Time.Compare)
+		return next < len(advances) && advances[next].Sub(at) <= minLookupStep
+	})
+}
+
+// advanceTimes returns when the committed offset changed.
+func advanceTimes(commits []explain.TimedOffset) []time.Time {
 	var times []time.Time
-	for i, c := range slices.Backward(commits) {
-		isUnchanged := i > 0 && c.Offset == commits[i-1].Offset
-		if isUnchanged || !c.At.Before(before) {
+	for i, c := range commits {
+		if i == 0 || c.Offset != commits[i-1].Offset {
+			times = append(times, c.At)
+		}
+	}
+	return times
+}
+
+// spacedTimes selects some of the sorted times, from before backwards.
+func spacedTimes(sorted []time.Time, before time.Time, steps time.Duration) []time.Time {
+	var times []time.Time
+	for _, at := range slices.Backward(sorted) {
+		if !at.Before(before) {
 			continue
 		}
-		times = append(times, c.At)
-		age := times[0].Sub(c.At)
-		before = c.At.Add(-max(minLookupStep, age/8))
+		times = append(times, at)
+		age := times[0].Sub(at)
+		before = at.Add(-max(minLookupStep, age/steps))
 	}
 	return times
 }
@@ -187,24 +230,26 @@ func isTooHigh(end explain.TimedOffset, sampled []explain.TimedOffset) bool {
 	})
 }
 
-// offsetHistories returns an observation for each partition with a committed offset.
+// offsetHistories returns an observation for each partition with a committed offset or an unknown lag.
 func (f *groupFacts) offsetHistories(group *Group) []explain.Observation {
-	if wire.OrEmpty(group.Type) == wire.TypeShare {
-		return nil // it has no commits
-	}
+	isShare := wire.OrEmpty(group.Type) == wire.TypeShare // it has no commits
 	var all []explain.Observation
 	for _, row := range group.Lag.Partitions {
 		p := row.id()
-		ends := f.samples.ends(p)
+		history := &explain.OffsetHistory{Topic: p.Topic, Partition: p.Partition, LagUnknown: f.isLagUnknown(row)}
+		if !isShare {
+			history.Commits, history.Ends = f.commits.all[p], f.samples.ends(p)
+		}
 		isLeftover := row.Unsubscribed && !hasDueRecord(row)
-		if row.Committed == nil || len(ends) == 0 || isLeftover {
+		isMeasured := row.Committed != nil && len(history.Ends) > 0 && !isLeftover
+		if !isMeasured && !history.LagUnknown {
 			continue
 		}
-		earlier, _ := f.earlierEnds(p, ends)
-		all = append(all, explain.Observation{At: f.period.To, Source: explain.SourcePoll, Offsets: &explain.OffsetHistory{
-			Topic: p.Topic, Partition: p.Partition, Committed: *row.Committed,
-			Commits: f.commits.all[p], Ends: ends, EarlierEnds: earlier,
-		}})
+		history.Committed = *cmp.Or(row.Committed, row.Start, new(int64))
+		if len(history.Ends) > 0 {
+			history.EarlierEnds, _ = f.earlierEnds(p, history.Ends)
+		}
+		all = append(all, explain.Observation{At: f.period.To, Source: explain.SourcePoll, Offsets: history})
 	}
 	return all
 }

@@ -154,14 +154,9 @@ func partitionsByLeader(rows []Partition) map[int32][]rpc.PartitionID {
 	return byLeader
 }
 
-// checkDescription converts the problems of [Inspector.DescribeGroups]. Its errors only mean that lag
-// is missing: they also cover topics that the group no longer consumes, and checkTopics covers the rest.
+// checkDescription converts the faults that [Inspector.DescribeGroups] warns of.
 func (f *groupFacts) checkDescription() []explain.Check {
-	checks := faultChecks(explain.CheckLeaders, f.described.Warnings)
-	if len(f.described.Errors) > 0 {
-		checks = append(checks, inconclusiveCheck(explain.CheckProgress, "whether the group is making progress: "+f.described.Errors[0].Message))
-	}
-	return checks
+	return faultChecks(explain.CheckLeaders, f.described.Warnings)
 }
 
 // checkHistory returns an inconclusive check if a limit hid part of the requested history.

@@ -180,9 +180,11 @@ var (
 	}
 	adviceCheckName = "Check its name, and whether a member ever joined it."
 
-	adviceStartMembers = "Start its members. If they should be running, check their logs: the coordinator does not show rejected members."
+	adviceStartMembers = "Check whether its consumers run. Consumers that assign partitions themselves, as Flink does, are not members: only their commits show them (--for 5m). Otherwise start the members, or check their logs: the coordinator does not show rejected members."
 
 	adviceStartAgain = "Nothing, if its members were stopped on purpose. Otherwise start them. If they should be running, check their logs: the coordinator does not show rejected members."
+
+	adviceCheckStopped = "Check whether its members were stopped on purpose. If they should be running, check their logs: they may be in a crash loop (--for 5m), and the coordinator does not show rejected members."
 
 	adviceAllowLog = "Observe the group for longer (--for 2m), grant READ on the topic __consumer_offsets, or pass its members' logs (--events)."
 
@@ -198,13 +200,15 @@ var adviceFindHoldUp = advice{
 
 // Advice for a lack of progress, and for offset resets.
 const (
-	adviceFindStall = "Check the owner's log (--events). The member may be failing, hanging, loading state, paused by the application, or committing rarely."
+	adviceFindStall = "Check the owner's log (--events). The member may be failing on a bad record or a dependency, hanging, loading state, paused by the application, or committing rarely."
 
 	adviceFindSilentStall = "The owner's log shows no lasting failure there. Check whether the application paused the partition (groupkit_handler_paused) before you restart the member, because a restart drops the pause. Otherwise the member may be hanging, loading state, or committing rarely."
 
 	adviceFindShared = "Look for a cause that the partitions share, such as a database or service that is down, in the members' logs (--events). Skipping records does not help."
 
-	adviceCheckOwners = "Check the processes, hosts and logs (--events) of these partitions' owners: they may be hanging, or cut off from a service that the other members reach. Skipping records does not help."
+	adviceCheckOwners = "Check the owner's process and log (--events). One bad record stops all partitions of a consumer with a single thread. So does a hung member, or a database or service that is down."
+
+	adviceFindCutOff = "Check the processes, hosts and logs (--events) of these partitions' owners: they may be hanging, or cut off from a service that the other members reach. Skipping records does not help."
 
 	adviceCheckExited = "Check whether the owners' processes still run, and whether a deployment changed their instance ids. If they have exited, remove them (groupctl group remove-member). Otherwise: "
 
@@ -219,6 +223,12 @@ const (
 	adviceFindCommit = "Check the owner's log: it is stuck before its first commit, or commits are disabled (enable.auto.commit, kgo.DisableAutoCommit). If it stores its offsets elsewhere, Kafka cannot show its progress: exclude the group from the exporter (--exclude)."
 
 	adviceConfirmStall = "If the members have just started or commit rarely, observe the group for longer (--for 2m)."
+
+	adviceSeeUnknown = "Check again as described under \"not seen\" (in JSON, unknown)."
+
+	adviceCheckAgain = "Check again in a few minutes that the lag keeps shrinking."
+
+	adviceCheckTurns = "Check again in a few minutes. Many clients finish the fetched records of one partition before the next. A partition that still waits once its owner has caught up is stalled."
 
 	adviceFindProducer = "Restart the transactional producer of that topic, or wait for its transaction.timeout.ms. To see its name, grant READ on the topic and DESCRIBE on transactional ids. If it has none even then, the transaction may be hanging: confirm that with kafka-transactions.sh find-hanging before you abort it, which discards its records."
 

@@ -57,7 +57,9 @@ func describeBehind(verdict *finding, behind []*partitionState) {
 
 func describeTotalBehind(h *history, verdict *finding) {
 	verdict.Says = fmt.Sprintf("The group is falling behind: %s.", describeLagGrowth(h))
-	verdict.addEvidence(h.endTime(), SourcePoll, groupFigures(h).String())
+	if figures := groupFigures(h); figures != nil {
+		verdict.addEvidence(h.endTime(), SourcePoll, figures.String())
+	}
 }
 
 // lagGrowth returns the change in total lag from the first sample to the last.

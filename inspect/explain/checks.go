@@ -79,6 +79,10 @@ func (h *history) checksWith(result CheckResult) []Observation {
 	return slices.DeleteFunc(slices.Clone(h.checks), func(o Observation) bool { return o.Check.Result != result })
 }
 
+func (h *history) isInconclusive(kind CheckKind) bool {
+	return slices.ContainsFunc(h.checksWith(CheckInconclusive), func(o Observation) bool { return o.Check.Kind == kind })
+}
+
 // excuseWithheld makes a failed [CheckOwners] inconclusive just after a rebalance, because a
 // cooperative group is stable, with partitions withheld, between its two rebalances.
 func (h *history) excuseWithheld() {
@@ -201,16 +205,14 @@ func listChecks(h *history, f *finding) {
 	for _, o := range h.checksWith(CheckPassed) {
 		pass(o.Source, o.Check.Text)
 	}
-	inconclusive := h.checksWith(CheckInconclusive)
-	for _, o := range inconclusive {
+	for _, o := range h.checksWith(CheckInconclusive) {
 		if o.Check.Kind == CheckHistory {
 			f.limitConfidence(Likely)
 		} else {
 			f.limitConfidence(Possible)
 		}
 	}
-	isLagIncomplete := slices.ContainsFunc(inconclusive, func(o Observation) bool { return o.Check.Kind == CheckProgress })
-	if f.keepsUp && !isLagIncomplete {
+	if f.keepsUp {
 		pass(SourcePoll, "no partition is stalled, and the group keeps up")
 	}
 	if slices.ContainsFunc(h.all, func(o Observation) bool { return o.Said != nil && o.Said.Level != "" }) {

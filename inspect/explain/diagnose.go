@@ -48,6 +48,7 @@ func diagnose(h *history) (Diagnosis, []*finding) {
 	}
 	d.Progress = groupFigures(h)
 	d.Unknown = append(listUnknown(h), unknownPace(h)...)
+	d.Unknown = append(d.Unknown, unknownLeftovers(h)...)
 	return d, all
 }
 
@@ -78,6 +79,9 @@ func findings(h *history, ordinary *finding) []*finding {
 		addPace(h, ordinary)
 	}
 	sortFindings(all, ongoing)
+	if first := all[0]; first != ordinary && len(ongoing) == 0 && first.advisesNothing() {
+		addPaceDoubts(h, first)
+	}
 	nameRewind(h, all[0])
 	for _, f := range all {
 		finish(f)

@@ -37,7 +37,11 @@
 // yields [AbandonedTopic], and stalled yields [Stalled], [StuckRebalance] or [OpenTransaction]. These
 // verdicts, [Overloaded] and [StuckWarmUp] come before any that may describe normal operation, such as
 // [RollingRestart]. The other states are [Fine], but the group is said to keep up only if every
-// partition is current.
+// partition is current. A partition that waits while its owner's total backlog shrinks is catching up,
+// unless [Limits.StallAfter] is set.
+//
+// If a lag is unknown ([OffsetHistory.LagUnknown]), or [CheckProgress] is inconclusive, the group is not
+// said to keep up, and the advice is to check again.
 //
 // The advice mentions skipping a record only if a member logged a failure on that single record, and
 // no other partition fails. The suggested command is always a dry run.

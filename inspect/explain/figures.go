@@ -42,9 +42,11 @@ func describeRate(perSecond *float64) string {
 	return fmt.Sprintf("%.2g/s", *perSecond)
 }
 
-// groupFigures returns nil if the lag was not sampled.
+// groupFigures returns nil if the lag was not sampled, or is unknown in any partition.
 func groupFigures(h *history) *Progress {
 	switch {
+	case h.pace.isLagUnknown:
+		return nil
 	case h.pace.isSampled:
 		return new(figuresOf(h.pace.partitions...))
 	case len(h.lags) > 0:

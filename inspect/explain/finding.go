@@ -2,6 +2,7 @@ package explain
 
 import (
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -36,6 +37,20 @@ func (f *finding) claim(rebalances ...*rebalance) {
 func (f *finding) limitConfidence(highest Sureness) {
 	if f.Sure.rank() < highest.rank() {
 		f.Sure = highest
+	}
+}
+
+func (f *finding) advisesNothing() bool { return strings.HasPrefix(f.Do, "Nothing") }
+
+// recommend adds a remedy, which takes precedence over the advice to do nothing.
+func (f *finding) recommend(remedy string) {
+	switch {
+	case f.Do == doNothing:
+		f.Do = remedy
+	case f.advisesNothing():
+		f.Do = remedy + " Apart from that: " + lowerFirst(f.Do)
+	default:
+		f.Do += " " + remedy
 	}
 }
 

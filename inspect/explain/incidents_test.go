@@ -31,6 +31,7 @@ func incidentCases() []progressCase {
 		}
 		return stable(owner, backlogs, commits(0, 60, 5, 0, 1), commits(0, 600, 5, 2))
 	}
+	twoOwners := []Observation{waiting(func(*Backlog) {}), waiting(func(o *Backlog) { o.Partition, o.Owner = 2, &b.MemberRef })}
 	patient := static(a)
 	patient.SessionTimeout = watch.Millis(10 * time.Minute)
 	reconcilingSince := func(seconds float64) []Observation {
@@ -54,6 +55,8 @@ func incidentCases() []progressCase {
 		{"it gets past the loop", committing(40, 1, 39, 2, 40, 1, 41), healthy, Certain, ""},
 		{"commits are reordered after a reset", committing(900, 0, 11, 10, 21, 20, 31, 30), healthy, Certain, ""},
 		{"one member stops", stopped(a), stalled, Likely, "while other members do. " + adviceCheckOwners},
+		{"one member may be at a bad record", stopped(a), stalled, Likely, "One bad record"},
+		{"two members stop", stable(a, twoOwners, commits(0, 60, 5, 0, 2)), stalled, Likely, adviceFindShared},
 		{"a static member outlives its session timeout", stopped(static(a)), stalled, Likely, "while other members do. " + adviceCheckOwners},
 		{"a static member exits", stopped(patient), stalled, Likely, `"inst-a" may have exited`},
 		{"a revocation hangs before the polling", reconcilingSince(480), []Cause{SlowToRejoin}, Likely, `up to 2m for "a-1"`},

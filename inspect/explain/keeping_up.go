@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/groupkit/groupkit/inspect/explain/internal/about"
@@ -32,26 +31,71 @@ func (g groupPace) overallState() (pace.State, []*partitionState) {
 // addPace completes a [Fine] verdict. The group keeps up only if all its partitions are current.
 func addPace(h *history, verdict *finding) {
 	figures := groupFigures(h)
-	if figures == nil {
-		return
+	if figures != nil {
+		verdict.addEvidence(h.endTime(), SourcePoll, fmt.Sprintf("its lag is %d", figures.Lag))
 	}
-	verdict.addEvidence(h.endTime(), SourcePoll, fmt.Sprintf("its lag is %d", figures.Lag))
+	if waiting := h.pace.awaitingTurns(); len(waiting) > 0 {
+		describeTurns(verdict, waiting)
+	} else if figures != nil {
+		describePace(h, verdict, figures.Lag)
+	}
+	if h.isProgressUnread() {
+		verdict.keepsUp = false
+		verdict.limitConfidence(Possible)
+		verdict.Says += " Its progress could not be fully checked."
+		verdict.recommend(adviceSeeUnknown)
+	}
+}
+
+// addPaceDoubts adds any doubts about progress to another verdict that advises nothing, such as a deployment.
+func addPaceDoubts(h *history, verdict *finding) {
+	progress := newFinding(Fine, Certain, doNothing)
+	addPace(h, progress)
+	if !progress.advisesNothing() {
+		verdict.Says += " The group was not seen to stall." + progress.Says
+		verdict.recommend(progress.Do)
+	}
+}
+
+// isProgressUnread reports whether a fault of progress could have gone unnoticed for lack of data.
+func (h *history) isProgressUnread() bool {
+	return h.pace.isLagUnknown || len(h.pace.leftovers) > 0 || h.isInconclusive(CheckProgress)
+}
+
+func (g groupPace) awaitingTurns() []*partitionState {
+	return slices.DeleteFunc(g.in(pace.CatchingUp), func(s *partitionState) bool { return !s.AwaitsTurn })
+}
+
+func describeTurns(verdict *finding, waiting []*partitionState) {
+	verdict.limitConfidence(Possible) // a stuck partition looks the same until its owner has caught up
+	verdict.Says += fmt.Sprintf(" It is catching up: %s %s while the owner works off its backlog in other partitions.",
+		partitionNames(waiting), plural(len(waiting), "waits", "wait"))
+	for _, s := range waiting[:min(len(waiting), maxEvidence/2)] {
+		verdict.addEvidence(s.seen.At, s.seen.Source, "records have waited for "+waitedIn(s.seen.Backlog, 1))
+	}
+	verdict.recommend(adviceCheckTurns)
+}
+
+func describePace(h *history, verdict *finding, lag int64) {
 	state, partitions := h.pace.overallState()
 	if slices.ContainsFunc(partitions, (*partitionState).hasOldRecords) {
 		verdict.limitConfidence(Likely)
 	}
 	switch {
 	case state == pace.Unknown:
-		addDoubt(h, verdict, describeUnknownPace(h, partitions, figures.Lag), adviseObserving(h, partitions))
+		addDoubt(h, verdict, describeUnknownPace(h, partitions, lag), adviseObserving(h, partitions))
 	case state == pace.Delayed:
 		quoteStates(verdict, partitions)
-		doubt := fmt.Sprintf("But it is steadily delayed, perhaps on purpose: it has a backlog of %d offsets that was not seen to shrink.", figures.Lag)
+		doubt := fmt.Sprintf("But it is steadily delayed, perhaps on purpose: it has a backlog of %d offsets that was not seen to shrink.", lag)
 		addDoubt(h, verdict, doubt, adviseOnDelay(h))
 	case slices.ContainsFunc(h.loads, isOverloaded): // other members may account for the shrinking
 		addDoubt(h, verdict, "Its lag is shrinking, but a member was recently overloaded.", adviseObserving(h, partitions))
 	case state == pace.CatchingUp:
 		quoteStates(verdict, partitions)
-		verdict.Says += fmt.Sprintf(" It is catching up on a backlog of %d offsets.", figures.Lag)
+		verdict.Says += fmt.Sprintf(" It is catching up on a backlog of %d offsets.", lag)
+		if len(partitions) > 0 {
+			verdict.recommend(adviceCheckAgain)
+		}
 	default:
 		verdict.keepsUp = len(h.pace.rewound()) == 0
 		if gap := longestGap(partitions); gap > pace.Standing {
@@ -67,16 +111,16 @@ func (s *partitionState) hasOldRecords() bool {
 }
 
 func addDoubt(h *history, verdict *finding, doubt, remedy string) {
-	verdict.Sure = Possible
+	verdict.limitConfidence(Possible)
 	verdict.Says += " " + doubt
-	verdict.Do = strings.TrimPrefix(verdict.Do+" "+remedy, doNothing+" ")
+	verdict.recommend(remedy)
 	lagSpreadOf(h).addEvidence(verdict, h.endTime())
 }
 
 func describeUnknownPace(h *history, partitions []*partitionState, lag int64) string {
 	for _, s := range partitions {
 		if b := s.seen.Backlog; b.Waited >= h.limits.StallAfter {
-			return fmt.Sprintf("But records have waited for %s: either that is a stall, or the owner commits rarely or is busy with other partitions.", waitedIn(b, 1))
+			return fmt.Sprintf("But records have waited for %s: either that is a stall, or the owner has just started, commits rarely or is busy with other partitions.", waitedIn(b, 1))
 		}
 	}
 	if lagGrowth(h) >= pace.MinGrowth {
@@ -122,9 +166,16 @@ func unknownPace(h *history) []string {
 		return nil
 	}
 	byReason := map[string][]*partitionState{}
-	for _, s := range h.pace.in(pace.Unknown) {
+	for _, s := range h.pace.partitions {
 		reason := "its commits there show no trend yet"
-		if len(s.input.Commits) == 0 || s.input.Waited > max(s.input.Gap, pace.Standing) {
+		switch {
+		case s.seen.Backlog == nil, s.State == pace.Stalled:
+			continue
+		case s.isLagUnknown:
+			reason = "records arrive, but it has no committed offset there, so its lag is unknown"
+		case s.State != pace.Unknown:
+			continue
+		case len(s.input.Commits) == 0, s.input.Waited > max(s.input.Gap, pace.Standing):
 			reason = "records wait, and no recent commit was seen"
 		}
 		byReason[reason] = append(byReason[reason], s)
@@ -135,4 +186,13 @@ func unknownPace(h *history) []string {
 		entries = append(entries, fmt.Sprintf("the group's progress in %s: %s (--for %s)", partitionNames(partitions), reason, pollingNeeded(h, partitions)))
 	}
 	return entries
+}
+
+// unknownLeftovers returns the entry of [Diagnosis.Unknown] about partitions that may be abandoned, if any.
+func unknownLeftovers(h *history) []string {
+	if len(h.pace.leftovers) == 0 {
+		return nil
+	}
+	entry := fmt.Sprintf("whether the group stopped consuming %s on purpose: it has lag there, but no subscriber", partitionNames(h.pace.leftovers))
+	return []string{entry}
 }

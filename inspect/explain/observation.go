@@ -76,7 +76,8 @@ type Limits struct {
 	// StallAfter is how long a partition may have waiting records but no new commit before it
 	// counts as stalled. 0 means one minute, or twice the usual gap between the commits in the
 	// partition's [OffsetHistory] if that is longer. If neither __consumer_offsets nor polls show
-	// when the group commits, 0 allows six minutes for a wait that only timestamps suggest.
+	// when the group commits, 0 allows six minutes for a wait that only timestamps suggest. 0 also
+	// lets a partition wait for as long as its owner is catching up in other partitions.
 	StallAfter time.Duration
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"math"
 	"slices"
-	"strings"
 )
 
 // A tier is a part of the list of verdicts.
@@ -48,5 +47,5 @@ func (f *finding) weight() int {
 }
 
 func (f *finding) namesFault() bool {
-	return f.Cause != Empty && f.Cause != Unexplained && !strings.HasPrefix(f.Do, "Nothing")
+	return f.Cause != Empty && f.Cause != Unexplained && !f.advisesNothing()
 }

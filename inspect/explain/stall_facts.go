@@ -12,6 +12,7 @@ import (
 // stallFacts is what is known about backlogs whose committed offset does not move.
 type stallFacts struct {
 	partitions int
+	owners     int
 	worst      *Backlog
 	// reports are the members' own events about the backlogs. reported is the backlog of the last one.
 	reports  []*Observation
@@ -33,6 +34,7 @@ func stallFactsOf(h *history, backlogs []Observation, worst *Backlog, owners []w
 	ownersCommit, othersCommit := commitActivity(h, owners, now)
 	f := stallFacts{
 		partitions:       len(backlogs),
+		owners:           len(owners),
 		worst:            worst,
 		departures:       ownersGone(h, worst, now),
 		rebalance:        blockingRebalance(h, worst),
@@ -55,6 +57,9 @@ func stallFactsOf(h *history, backlogs []Observation, worst *Backlog, owners []w
 }
 
 func (f stallFacts) ownersKeepLeaving() bool { return f.departures >= 2 }
+
+// sharesCause reports whether several owners stopped together. One owner can stop at a single record.
+func (f stallFacts) sharesCause() bool { return f.stoppedTogether && f.owners > 1 }
 
 // commitActivity reports whether any of the owners, and any other member, has committed within
 // [Limits.StallAfter] before now.

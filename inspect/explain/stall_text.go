@@ -40,7 +40,7 @@ func describeStallReason(h *history, verdict *finding, f stallFacts, reason stal
 	case stallReported:
 		verdict.Says += " " + upperFirst(describeReport(h, f.reports[0].Said)) + "."
 		verdict.Do = adviceFindShared
-		if len(f.reports) == 1 && !f.stoppedTogether {
+		if len(f.reports) == 1 && !f.sharesCause() {
 			verdict.Do = adviceFixReported
 			adviseOnRecord(h, verdict, f.reported, f.reports[0].Said)
 		}
@@ -57,6 +57,11 @@ func describeStallReason(h *history, verdict *finding, f stallFacts, reason stal
 		verdict.Do = adviceFindStall
 	case stallOwners:
 		verdict.Says += " Their owners commit nothing, while other members do."
+		verdict.Do = adviceFindCutOff
+	case stallOneOwner:
+		if f.onlyOthersCommit {
+			verdict.Says += " Their owner commits nothing, while other members do."
+		}
 		verdict.Do = adviceCheckOwners
 	case stallShared:
 		verdict.Do = adviceFindShared

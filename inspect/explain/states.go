@@ -17,7 +17,7 @@ import (
 type OffsetHistory struct {
 	Topic     string
 	Partition int32
-	// Committed is the current committed offset.
+	// Committed is the current committed offset, or the log start offset if the group has none.
 	Committed int64
 	// Commits are the commits that took effect. They may repeat an offset.
 	Commits []TimedOffset
@@ -26,6 +26,9 @@ type OffsetHistory struct {
 	// EarlierEnds are log end offsets before the first poll, at the times of some of the commits.
 	// They come from the records' timestamps, so omit them if offsets contradict those.
 	EarlierEnds []TimedOffset
+	// LagUnknown means that the lag could not be read, or that the partition has records but no
+	// committed offset. Otherwise a partition without a [Backlog] has no waiting records.
+	LagUnknown bool
 }
 
 // TimedOffset is an offset at one time.
@@ -45,8 +48,9 @@ type LagSample struct {
 type partitionState struct {
 	pace.Result
 	input pace.Partition
-	// seen has the partition's Backlog, which is nil if no record waits.
-	seen Observation
+	// seen has the partition's Backlog, which is nil if no record is known to wait.
+	seen         Observation
+	isLagUnknown bool
 }
 
 func (s *partitionState) isSampled() bool { return len(s.input.Ends) > 0 }
@@ -54,9 +58,13 @@ func (s *partitionState) isSampled() bool { return len(s.input.Ends) > 0 }
 // groupPace is the input of all verdicts on progress.
 type groupPace struct {
 	partitions []*partitionState
+	// leftovers have records but no subscriber, and may or may not be abandoned.
+	leftovers []*partitionState
 	// total is the state of the sum of all partitions. It decides only if none of them is sampled.
 	total     pace.Result
 	isSampled bool
+	// isLagUnknown means that sums over the partitions would be too low.
+	isLagUnknown bool
 }
 
 // in returns the partitions that are in a state and have waiting records.
@@ -69,12 +77,20 @@ func (g groupPace) in(state pace.State) []*partitionState {
 // measureGroup gives a state to each partition that the group consumes, or has abandoned.
 func measureGroup(h *history) groupPace {
 	g := groupPace{partitions: partitionsOf(h), total: pace.Measure(totalOf(h.lags))}
+	g.isLagUnknown = slices.ContainsFunc(h.offsets, func(o Observation) bool { return o.Offsets.LagUnknown })
 	setGaps(g.partitions)
 	for _, s := range g.partitions {
 		s.input.StallAfter = stallLimit(h, s)
 		s.Result = pace.Measure(s.input)
-		if s.seen.Backlog == nil {
+		switch {
+		case s.seen.Backlog != nil:
+		case s.isLagUnknown:
+			s.Result = pace.Result{State: pace.Unknown}
+		default:
 			s.State = pace.Current
+		}
+		if mayBeAbandoned(h, s) {
+			g.leftovers = append(g.leftovers, s)
 		}
 	}
 	g.partitions = slices.DeleteFunc(g.partitions, func(s *partitionState) bool {
@@ -85,12 +101,18 @@ func measureGroup(h *history) groupPace {
 	return g
 }
 
+// mayBeAbandoned reports whether a partition without a subscriber or a verdict may have been consumed recently.
+func mayBeAbandoned(h *history, s *partitionState) bool {
+	mayBeRecent := len(s.input.Commits) >= 2 || h.isInconclusive(CheckHistory)
+	return s.input.Unsubscribed && s.State != pace.Abandoned && mayBeRecent
+}
+
 // partitionsOf joins backlogs and offset histories. It omits backlogs that a failed check explains.
 func partitionsOf(h *history) []*partitionState {
 	byID := map[topicpart.ID]*partitionState{}
 	for _, o := range h.offsets {
 		offsets := o.Offsets
-		byID[topicpart.Of(offsets.Topic, offsets.Partition)] = &partitionState{input: pace.Partition{
+		byID[topicpart.Of(offsets.Topic, offsets.Partition)] = &partitionState{isLagUnknown: offsets.LagUnknown, input: pace.Partition{
 			Committed: offsets.Committed, Commits: seriesOf(offsets.Commits),
 			Ends: seriesOf(offsets.Ends), EarlierEnds: seriesOf(offsets.EarlierEnds),
 		}}
@@ -168,6 +190,8 @@ func stallLimit(h *history, s *partitionState) time.Duration {
 	adapts := mayAwaitCommit(h, s)
 	seesNoCommits := !h.isRead && len(h.commits) == 0
 	switch {
+	case adapts && hasJustStarted(h, s.seen):
+		return math.MaxInt64
 	case adapts && s.input.Gap > 0:
 		return max(h.limits.StallAfter, 2*s.input.Gap)
 	case adapts && seesNoCommits && (b.Unconfirmed || b.Undated):
@@ -176,6 +200,13 @@ func stallLimit(h *history, s *partitionState) time.Duration {
 		return 0 // the wait may have any length
 	}
 	return h.limits.StallAfter
+}
+
+// hasJustStarted reports whether the log shows that a backlog got its first owner too recently for a stall.
+func hasJustStarted(h *history, o Observation) bool {
+	b := o.Backlog
+	knowsOwners := h.isLogged && !h.isInconclusive(CheckHistory) && !b.Undated
+	return knowsOwners && b.Owner != nil && !b.Stalled && ownersGone(h, b, o.At) == 0
 }
 
 // mayAwaitCommit reports whether the group's way of committing may excuse a backlog's wait: the user

@@ -37,6 +37,14 @@ func groupWith(history *OffsetHistory, backlog *Backlog) []Observation {
 
 func fullSpeed(second int64) int64 { return 10 * second }
 
+// takingTurns has a member that began with orders-0 two minutes ago, and has not reached orders-1.
+func takingTurns() []Observation {
+	history, backlog := consumption(5, 599, func(int64) int64 { return 0 })
+	history.Partition, backlog.Partition = 1, 1
+	backlog.Waited, backlog.Stalled = 10*time.Minute, true
+	return append(groupWith(consumption(5, 599, func(s int64) int64 { return 30 * max(s-480, 0) })), groupWith(history, backlog)...)
+}
+
 func stateCases() []progressCase {
 	half := groupWith(consumption(5, 599, func(s int64) int64 { return 5 * s }))
 	rewound := func(s int64) int64 {
@@ -55,6 +63,17 @@ func stateCases() []progressCase {
 	hidden := groupWith(history, backlog)
 	otherCommit := Observation{At: at(598), Source: SourcePoll, Commit: &Commit{"orders", 1, 7}}
 
+	history, backlog = consumption(5, 0, fullSpeed)
+	backlog.Stalled = false
+	started := append(groupWith(history, backlog), logged(590, 1, member("a-1", 0)))
+
+	history, backlog = consumption(5, 0, fullSpeed)
+	backlog.Unsubscribed, backlog.Owner = true, nil
+	leftover := groupWith(history, backlog)
+	cutShort := Observation{At: at(600), Source: SourcePoll, Check: &Check{Kind: CheckHistory, Result: CheckInconclusive, Text: "part of the history"}}
+	unread := Observation{At: at(600), Source: SourcePoll, Offsets: &OffsetHistory{Topic: "orders", Partition: 1, LagUnknown: true}}
+	emptied := []Observation{logged(0, 1, member("a-1", 0)), logged(10, 2), polled(600, "Empty"), unread}
+
 	lastRecords := append(commits(0, 60, 5, 0, 1), waiting(func(b *Backlog) { b.Lag = 1 }), waiting(func(b *Backlog) { b.Partition, b.Lag = 1, 1 }))
 	healthy, stalled := []Cause{Fine}, []Cause{Stalled}
 	return []progressCase{
@@ -68,6 +87,13 @@ func stateCases() []progressCase {
 		{"abandoned", abandoned, []Cause{AbandonedTopic}, Likely, `No member subscribes to "orders"`},
 		{"no commit is visible", hidden, healthy, Possible, "--for 6m"},
 		{"only other commits are visible", append(slices.Clone(hidden), otherCommit), stalled, Possible, "up to 2m"},
+		{"turns", takingTurns(), healthy, Possible, "catching up: orders-1 waits"},
+		{"the first owner has just started", started, healthy, Possible, "has just started"},
+		{"one lag is unknown", append(groupWith(consumption(5, 599, fullSpeed)), unread), healthy, Possible, adviceSeeUnknown},
+		{"a topic was dropped long ago", leftover, healthy, Certain, doNothing},
+		{"a short history hides when", append(slices.Clone(leftover), cutShort), healthy, Possible, "stopped consuming orders-0"},
+		{"no members in a short history", []Observation{polled(600, "Empty"), cutShort}, []Cause{Empty}, Possible, "assign partitions themselves"},
+		{"the members left, and the lag is unknown", emptied, []Cause{Empty}, Certain, adviceCheckStopped},
 		{"a lag of 1", lastRecords, stalled, Possible, adviceCheckLastOffset},
 	}
 }
@@ -90,8 +116,23 @@ func TestStatesKeepAnExplicitStallLimit(t *testing.T) {
 	if got := Diagnose("g", rare, Limits{StallAfter: time.Minute}).Verdicts[0]; got.Cause != Stalled {
 		t.Errorf("after 2m with a limit of 1m: got %+v, want %s", got, Stalled)
 	}
+	if got := Diagnose("g", takingTurns(), Limits{StallAfter: time.Minute}).Verdicts[0]; got.Cause != Stalled {
+		t.Errorf("during another partition's turn, with a limit of 1m: got %+v, want %s", got, Stalled)
+	}
 	stopped := groupWith(consumption(5, 300, fullSpeed))
 	if got := Diagnose("g", stopped, Limits{StallAfter: time.Hour}).Verdicts[0]; got.Cause != Fine {
 		t.Errorf("after 5m with a limit of 1h: got %+v, want %s", got, Fine)
+	}
+}
+
+func TestStatesQualifyAHarmlessVerdict(t *testing.T) {
+	a, tool := member("a-1", 0), member("groupctl-1")
+	tool.Resetting = true
+	got := Diagnose("g", []Observation{
+		logged(0, 1, a), logged(10, 2, member("a-1"), tool), logged(12, 3, a), polled(600, "Stable", a),
+		{At: at(600), Source: SourcePoll, Offsets: &OffsetHistory{Topic: "orders", LagUnknown: true}},
+	}, Limits{}).Verdicts[0]
+	if got.Cause != LiveReset || got.Sure != Certain || !strings.HasPrefix(got.Do, adviceSeeUnknown) {
+		t.Errorf("got %+v, want a certain %s, and first the advice to check again", got, LiveReset)
 	}
 }

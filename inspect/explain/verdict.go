@@ -125,7 +125,8 @@ type Diagnosis struct {
 	// State is empty and Members is nil.
 	State   string `json:"state"`
 	Members *int   `json:"members"`
-	// Progress has the group's rates, lag and age. It is nil if no lag was read.
+	// Progress has the group's rates, lag and age. It is nil if no lag was read, or if the lag of any
+	// partition is unknown.
 	Progress *Progress `json:"progress,omitempty"`
 	// Verdicts are sorted, the most likely first. There is at least one.
 	Verdicts []Verdict `json:"verdicts"`

@@ -63,6 +63,8 @@ type Result struct {
 	Growth Growth
 	// Rewind is set while it accounts for the backlog.
 	Rewind *Rewind
+	// AwaitsTurn is set for [CatchingUp] if the partition pauses while its owner works on others.
+	AwaitsTurn bool
 }
 
 // A Rewind is a commit that moved the offset back.
@@ -100,12 +102,11 @@ func Measure(p Partition) Result {
 	if !grows && len(p.EarlierEnds) == 0 {
 		growth, grows = p.estimatedGrowth(advances)
 	}
-	isLate := p.Waited > 2*cmp.Or(p.Gap, commitJitter)+commitJitter
 	switch {
 	case grows:
 		r.State, r.Growth = Behind, growth
 		r.Arriving, r.Handled = &growth.arriving, &growth.handled
-	case isLate:
+	case p.isLate():
 		r.Arriving, r.Handled = p.Ends.rate(), nil // the rates up to the last commit are outdated
 	case p.hasOnlyNewRecords():
 		r.State = Current
@@ -114,6 +115,9 @@ func Measure(p Partition) Result {
 	}
 	return r
 }
+
+// isLate reports whether the next commit is overdue.
+func (p Partition) isLate() bool { return p.Waited > 2*cmp.Or(p.Gap, commitJitter)+commitJitter }
 
 // stoppedState returns the state of a partition that nobody consumes.
 func (p Partition) stoppedState() State {

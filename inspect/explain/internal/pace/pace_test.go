@@ -181,3 +181,30 @@ func TestTurnsAreJudgedTogether(t *testing.T) {
 		}
 	}
 }
+
+func TestTurnsExcuseAWaitOnlyWhileTheBacklogShrinks(t *testing.T) {
+	from := func(second, rate int64) curve {
+		return func(s int64) int64 { return min(rate*max(s-second, 0), 100*s) }
+	}
+	// The owner is idle until a burst arrives at second 550.
+	burst := func(s int64) int64 { return 100*s + 50_000*(s/550) }
+	afterBurst := func(s int64) int64 { return 100*s + 500*max(s-550, 0) }
+	for _, test := range []struct {
+		name  string
+		other Partition
+		want  State
+	}{
+		{"the first turn", observe(5, linear(100), from(480, 300)), CatchingUp},
+		{"the owner is too slow for both", observe(5, linear(100), from(480, 150)), Stalled},
+		{"the owner has caught up", observe(5, linear(100), from(480, 1000)), Stalled},
+		{"the owner has stopped too", observe(5, linear(100), func(s int64) int64 { return from(480, 300)(min(s, 560)) }), Stalled},
+		{"the owner was idle during the wait", observe(5, burst, afterBurst), Stalled},
+	} {
+		waiting := observe(5, linear(100), linear(0))
+		waiting.Waited = 10 * time.Minute
+		got := MeasureTogether([]Partition{waiting, test.other})[0]
+		if got.State != test.want || got.AwaitsTurn != (test.want == CatchingUp) {
+			t.Errorf("%s: got %+v, want %s", test.name, got, test.want)
+		}
+	}
+}

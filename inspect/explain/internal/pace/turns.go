@@ -8,30 +8,37 @@ import (
 
 // MeasureTogether is [Measure] for the backlogs of one member. The Java client and librdkafka work
 // through all fetched records of one partition before the next, so a partition may pause for minutes
-// while its owner progresses. Such a partition is behind or catching up if the sum is, but a
-// pause beyond the stall limit is at best unknown.
+// while its owner progresses. Such a partition is catching up while the sum shrinks. It is behind if the
+// sum is, but only if it has paused before, because a stall makes the sum grow too.
 func MeasureTogether(backlogs []Partition) []Result {
 	results := make([]Result, len(backlogs))
 	for i, p := range backlogs {
 		results[i] = Measure(p)
 	}
 	isAdvancing := slices.ContainsFunc(results, func(r Result) bool { return r.State != Stalled })
-	if !isAdvancing || waitAlike(backlogs) || !slices.ContainsFunc(backlogs, Partition.takesTurns) {
+	if !isAdvancing || waitAlike(backlogs) {
 		return results
 	}
 	sum := sumOf(backlogs)
 	total := Measure(sum)
-	if total.Handled == nil { // the member itself is late
+	work := drainOf(backlogs)
+	catchesUp := total.State != Behind && !sum.isLate() && work.shrinks()
+	hasTurns := total.Handled != nil && slices.ContainsFunc(backlogs, Partition.takesTurns)
+	if !catchesUp && !hasTurns {
 		return results
 	}
 	advances, _ := sum.Commits.advances()
 	recent := sum.trendOf(advances).recent()
 	for i, p := range backlogs {
 		r := &results[i]
-		if len(recent) > 0 { // rates add up only over the same period
-			r.Handled = new(perSecond(p.committedAt(recent.last().at)-p.committedAt(recent[0].at), recent.span()))
+		if len(recent) > 1 { // rates add up only over the same period
+			own := p.estimateAt([]time.Time{recent[0].at, recent.last().at})
+			r.Arriving, r.Handled = new(own.arriving()), new(own.handled())
 		}
+		isPaused := p.Waited-sum.Waited >= Standing
 		switch {
+		case catchesUp && isPaused && work.covers(p) && !p.isReplaying():
+			r.State, r.AwaitsTurn = CatchingUp, true
 		case !p.takesTurns():
 		case total.State == Behind:
 			r.State, r.Growth = Behind, total.Growth
@@ -44,6 +51,12 @@ func MeasureTogether(backlogs []Partition) []Result {
 	return results
 }
 
+// isReplaying reports whether a partition repeats records after a rewind.
+func (p Partition) isReplaying() bool {
+	_, rewind := p.Commits.advances()
+	return rewind != nil && p.Committed < rewind.From
+}
+
 // waitAlike reports whether partitions advanced at about the same time, so that none is left out.
 func waitAlike(partitions []Partition) bool {
 	byWait := func(a, b Partition) int { return cmp.Compare(a.Waited, b.Waited) }
@@ -54,10 +67,10 @@ func waitAlike(partitions []Partition) bool {
 // commits for a time that is comparable to its current wait.
 func (p Partition) takesTurns() bool {
 	const slowdown = 6 // how many times longer than an earlier pause the next may be
-	advances, rewind := p.Commits.advances()
-	if rewind != nil && p.Committed < rewind.From {
+	if p.isReplaying() {
 		return true
 	}
+	advances, _ := p.Commits.advances()
 	shortest := p.Gap
 	var longest time.Duration
 	for i := len(advances) - 1; i > 0 && i >= len(advances)-2*recentGaps; i-- {
@@ -114,14 +127,15 @@ func sumAt(partitions []Partition, at time.Time) (total position, isKnown bool) 
 	return total, true
 }
 
-// latestSpaced returns the last of some sorted times, omitting those in quick succession.
+// latestSpaced returns the last of some sorted times, further apart the older they are.
 func latestSpaced(times []time.Time) []time.Time {
 	var kept []time.Time
 	for _, at := range slices.Backward(times) {
-		if len(kept) == 0 || kept[0].Sub(at) >= commitJitter {
+		age := times[len(times)-1].Sub(at)
+		if len(kept) == 0 || kept[0].Sub(at) >= max(commitJitter, age/8) {
 			kept = slices.Insert(kept, 0, at)
 		}
-		if len(kept) == 2*recentGaps {
+		if len(kept) == 4*recentGaps {
 			break
 		}
 	}

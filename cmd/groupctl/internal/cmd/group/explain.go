@@ -59,7 +59,7 @@ DESCRIBE_CONFIGS on the topics and on __consumer_offsets.`,
 		Args:        cmdline.OneGroup,
 	}
 	command.Flags().DurationVar(&duration, "for", 5*time.Second, "how long to poll the coordinator, such as 2m")
-	command.Flags().DurationVar(&stallAfter, "stall-after", time.Minute, "report a partition as stalled once records have waited this long without a change of its committed offset; unless you set it, a group that commits rarely gets longer")
+	command.Flags().DurationVar(&stallAfter, "stall-after", time.Minute, "report a partition as stalled once records have waited this long without a change of its committed offset; unless you set it, a group that commits rarely or is catching up gets longer")
 	command.Flags().StringVar(&since, "since", "1h", "start of the history and of --events: a duration such as 30m, or a time such as 2026-01-31T12:00:00Z")
 	command.Flags().StringArrayVar(&events, "events", nil, "a member's log file, with one JSON object per line, or - for standard input; repeatable")
 	command.Flags().StringVar(&html, "html", "", "also write an HTML report with a member timeline to this file")
