@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"slices"
+	"sort"
 	"testing"
 	"time"
 
@@ -24,25 +25,29 @@ const (
 // A broker responds with the state that a group has at the current time.
 type broker struct {
 	*group
+	view     view
 	created  time.Time
 	topicIDs map[string][16]byte
 	logs     []*partition
 }
 
 // serve starts a cluster in which it is now the time of the question.
-func serve(t *testing.T, g *group) *kafkatest.Cluster {
+func serve(t *testing.T, g *group, v view) *kafkatest.Cluster {
 	options := []kfake.Opt{kfake.NumBrokers(1), kfake.SeedTopics(int32(g.Partitions), mainTopic, sideTopic)}
 	topics := []string{mainTopic, sideTopic}
-	if !g.HiddenLog {
+	if v.showsLog() {
 		options = append(options, kfake.SeedTopics(1, offsetsTopic))
 		topics = append(topics, offsetsTopic)
 	}
 	cluster := kafkatest.NewCluster(t, options...)
-	b := &broker{group: g, created: time.Now().Add(-g.Asked), topicIDs: map[string][16]byte{}}
+	b := &broker{group: g, view: v, created: time.Now().Add(-g.Asked), topicIDs: map[string][16]byte{}}
 	for _, topic := range topics {
 		b.topicIDs[topic] = cluster.TopicInfo(topic).TopicID
 	}
-	b.logs = append(slices.Clone(g.partitions), b.offsetsLog())
+	b.logs = slices.Clone(g.partitions)
+	if v.showsLog() {
+		b.logs = append(b.logs, b.offsetsLog())
+	}
 	handle(cluster, b.listGroups)
 	handle(cluster, b.offsetFetch)
 	handle(cluster, b.listOffsets)
@@ -79,8 +84,16 @@ func (b *broker) records(topicID [16]byte, number int32) []record {
 	return nil
 }
 
+// membership returns the generation that the coordinator knows.
+func (b *broker) membership() generation {
+	if b.Manual {
+		return generation{}
+	}
+	return b.generationAt(b.now())
+}
+
 func (b *broker) state() string {
-	if len(b.generationAt(b.now()).members) == 0 {
+	if len(b.membership().members) == 0 {
 		return "Empty"
 	}
 	return "Stable"
@@ -95,7 +108,7 @@ func (b *broker) listGroups(_ *kmsg.ListGroupsRequest, resp *kmsg.ListGroupsResp
 }
 
 func (b *broker) describeClassic(_ *kmsg.DescribeGroupsRequest, resp *kmsg.DescribeGroupsResponse) {
-	g := b.generationAt(b.now())
+	g := b.membership()
 	described := kmsg.DescribeGroupsResponseGroup{Group: groupName, State: b.state(), ProtocolType: "consumer", Protocol: assignor}
 	for _, m := range g.members {
 		subscription, assignment := g.classicBytes(m)
@@ -107,7 +120,7 @@ func (b *broker) describeClassic(_ *kmsg.DescribeGroupsRequest, resp *kmsg.Descr
 }
 
 func (b *broker) describeKIP848(_ *kmsg.ConsumerGroupDescribeRequest, resp *kmsg.ConsumerGroupDescribeResponse) {
-	g := b.generationAt(b.now())
+	g := b.membership()
 	described := kmsg.ConsumerGroupDescribeResponseGroup{Group: groupName, State: b.state(), Epoch: g.number, AssignmentEpoch: g.number, AssignorName: "uniform"}
 	for _, m := range g.members {
 		var assignment kmsg.Assignment
@@ -158,7 +171,7 @@ func (b *broker) listOffsets(req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffset
 				result.Offset = int64(len(records))
 			default:
 				from := time.UnixMilli(p.Timestamp).Sub(b.created)
-				result.Offset = int64(slices.IndexFunc(records, func(r record) bool { return r.timestamp >= from }))
+				result.Offset = b.firstFrom(records, from)
 				if result.Offset >= 0 {
 					result.Timestamp = b.millis(records[result.Offset].timestamp)
 				}
@@ -167,6 +180,20 @@ func (b *broker) listOffsets(req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffset
 		}
 		resp.Topics = append(resp.Topics, topic)
 	}
+}
+
+// firstFrom returns the first offset with at least the given timestamp, or -1.
+func (b *broker) firstFrom(records []record, from time.Duration) int64 {
+	offset := 0
+	if b.Timestamps != shuffled {
+		offset = sort.Search(len(records), func(i int) bool { return records[i].timestamp >= from })
+	}
+	for ; offset < len(records); offset++ {
+		if records[offset].timestamp >= from {
+			return int64(offset)
+		}
+	}
+	return -1
 }
 
 func (b *broker) fetch(req *kmsg.FetchRequest, resp *kmsg.FetchResponse) {
@@ -184,6 +211,10 @@ func (b *broker) fetch(req *kmsg.FetchRequest, resp *kmsg.FetchResponse) {
 			result.LogStartOffset = 0
 			if p.FetchOffset > end {
 				result.ErrorCode = kerr.OffsetOutOfRange.Code
+			}
+			if b.view == describeOnly {
+				result.ErrorCode = kerr.TopicAuthorizationFailed.Code
+				end = 0
 			}
 			for offset := p.FetchOffset; offset < end && len(result.RecordBatches) <= int(p.PartitionMaxBytes); offset++ {
 				result.RecordBatches = append(result.RecordBatches, b.batch(offset, records[offset])...)

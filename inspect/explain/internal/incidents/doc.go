@@ -1,6 +1,7 @@
 // Package incidents has only tests. They generate consumer groups whose condition is known, serve
 // them over the Kafka protocol in virtual time, and compare the verdicts of Inspector.Explain with
-// the truth. To print the table for 1,000 groups, starting at a seed of your choice:
+// the truth. Each group is diagnosed with a full view, and with several worse ones. To print the
+// tables for 1,000 groups, starting at a seed of your choice:
 //
-//	GROUPKIT_FULL=1 go test -tags synctests -v ./inspect/explain/internal/incidents -first-seed 5000
+//	GROUPKIT_FULL=1 go test -tags synctests -v ./inspect/explain/internal/incidents -seed 5000
 package incidents

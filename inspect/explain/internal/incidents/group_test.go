@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"sort"
 	"time"
+
+	"github.com/groupkit/groupkit/inspect/explain"
 )
 
 // tick is the resolution of the model.
@@ -47,17 +49,21 @@ func newGroup(seed uint64) *group {
 	}
 	for _, topic := range topics {
 		for number := range int32(g.Partitions) {
-			p := &partition{topic: topic, number: number, commits: []commit{{at: -forever}}}
+			p := &partition{topic: topic, number: number}
+			if !g.NewGroup {
+				p.commits = []commit{{at: -forever}}
+			}
 			g.produce(r, p)
-			g.consume(p)
 			g.partitions = append(g.partitions, p)
 		}
 	}
+	g.consume()
 	return g
 }
 
 // produce fills a partition by a Poisson process.
 func (g *group) produce(r *rand.Rand, p *partition) {
+	p.records = make([]record, 0, int(1.1*g.Rate*g.end().Seconds()))
 	untilNext := r.ExpFloat64()
 	for at := time.Duration(0); at < g.end(); at += tick {
 		untilNext -= g.arrivalRate(at) * tick.Seconds()
@@ -78,46 +84,23 @@ func (g *group) produce(r *rand.Rand, p *partition) {
 	}
 }
 
-// consume computes a partition's commits. Owners commit on a timer and when they lose the partition,
-// and never past a trailing marker.
-func (g *group) consume(p *partition) {
-	var position int64
-	var budget float64 // in records
-	var previous *member
-	for at := time.Duration(0); at < g.end(); at += tick {
-		owner := g.generationAt(at).owner(p.topic, p.number)
-		isRewind := g.Condition == rewound && at == g.Onset
-		if isRewind {
-			position /= 4
-		}
-		available := p.endAt(at)
-		if g.Condition == delayed {
-			available = p.endAt(at - g.Delay)
-		}
-		if owner != nil {
-			budget += g.capacity(p.number, at) * tick.Seconds()
-		}
-		for ; budget >= 1 && p.nextRecord(position) < available; budget-- {
-			position = p.nextRecord(position) + 1
-		}
-		next := p.nextRecord(position)
-		if next >= available {
-			budget = 0
-		}
-		if at <= g.Asked && next >= available {
-			p.caughtUp, p.waited = at, 0
-		} else if at <= g.Asked {
-			p.waited = at - p.records[next].arrived
-		}
+func (g *group) isFaulty() bool { return faults[g.Condition] != "" }
 
-		isDue := owner != nil && (at-owner.joins)%g.CommitEvery == 0
-		hasChanged := position != p.committedAt(at)
-		wantsCommit := isDue || owner != previous || isRewind
-		if wantsCommit && (hasChanged || g.CommitsUnchanged) {
-			p.commits = append(p.commits, commit{at, position})
-		}
-		previous = owner
+// hasLastingFault reports whether a fault has lasted for a minute and for five commits.
+func (g *group) hasLastingFault() bool {
+	lasted, _ := g.harm()
+	return g.isFaulty() && lasted >= max(5*g.commitGap(), time.Minute)
+}
+
+// isCausedBy reports whether a cause names the group's fault.
+func (g *group) isCausedBy(cause explain.Cause) bool {
+	switch {
+	case g.Condition == crashLoop && cause == explain.LeavesRepeatedly:
+		return true
+	case g.Manual && cause == explain.Empty: // a consumer that has stopped leaves no other trace
+		return faults[g.Condition] == explain.Stalled
 	}
+	return cause == faults[g.Condition]
 }
 
 // harm returns how long the group's fault had lasted at the question, and the longest wait of a
@@ -125,6 +108,14 @@ func (g *group) consume(p *partition) {
 func (g *group) harm() (lasted, waited time.Duration) {
 	if g.Condition == churning {
 		return g.Asked - g.Onset, 0
+	}
+	if g.Condition == neverCommits {
+		for _, p := range g.partitions {
+			if len(p.records) > 0 {
+				waited = max(waited, g.Asked-p.records[0].arrived)
+			}
+		}
+		return waited, waited
 	}
 	topic := mainTopic
 	if g.Condition == abandoned {
@@ -141,6 +132,9 @@ func (g *group) harm() (lasted, waited time.Duration) {
 
 func (g *group) generationAt(at time.Duration) generation {
 	later := sort.Search(len(g.generations), func(i int) bool { return g.generations[i].at > at })
+	if later == 0 {
+		return generation{}
+	}
 	return g.generations[later-1]
 }
 
@@ -150,6 +144,9 @@ func (p *partition) endAt(at time.Duration) int64 {
 
 func (p *partition) committedAt(at time.Duration) int64 {
 	later := sort.Search(len(p.commits), func(i int) bool { return p.commits[i].at > at })
+	if later == 0 {
+		return -1
+	}
 	return p.commits[later-1].offset
 }
 

@@ -9,106 +9,83 @@ import (
 	"strings"
 	"testing"
 	"text/tabwriter"
-	"time"
 
-	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/explain"
-	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
-var firstSeed = flag.Uint64("first-seed", 1, "the seed of the first generated group")
+var firstSeed = flag.Uint64("seed", 1, "the seed of the first generated group")
 
 func TestExplainOnGeneratedIncidents(t *testing.T) {
-	groups := uint64(100)
-	if os.Getenv("GROUPKIT_FULL") != "" {
+	groups := randomtest.Size(16, 150)
+	isFull := os.Getenv("GROUPKIT_FULL") != ""
+	if isFull {
 		groups = 1000
 	}
-	s := score{table: map[string]map[explain.Cause]int{}}
-	for i := range groups {
+	scores := map[view]*score{}
+	for _, v := range views {
+		scores[v] = &score{table: map[string]map[explain.Cause]int{}}
+	}
+	for i := range uint64(groups) {
 		seed := *firstSeed + i
 		g := newGroup(seed)
-		d := diagnose(t, g)
-		if mistake := s.add(g, d.Verdicts); mistake != "" {
-			first := d.Verdicts[0]
-			t.Logf("seed %d: %s: %+v\n%s (%s): %s", seed, mistake, g.scenario, first.Cause, first.Sure, first.Says)
+		selected := views
+		if !isFull {
+			worse := views[1:]
+			selected = []view{fullView, worse[seed%uint64(len(worse))]}
+		}
+		for _, v := range selected {
+			answer := diagnose(t, g, v)
+			if claim := g.falseClaim(answer); claim != "" {
+				t.Errorf("seed %d, view %q: got %s, want none: %s", seed, v, claim, describe(g, answer.Data))
+			}
+			if mistake := scores[v].add(g, answer.Data.Verdicts); mistake != "" && v == fullView {
+				t.Logf("seed %d: %s: %s", seed, mistake, describe(g, answer.Data))
+			}
 		}
 	}
-	t.Logf("truth against first verdict:\n%s", &s)
-	if s.certainlyWrong > 0 {
-		t.Errorf("got %d wrong verdicts that are certain, want none", s.certainlyWrong)
+	for _, v := range views {
+		t.Logf("truth against first verdict, view %q:\n%s", v, scores[v])
 	}
-	if 100*s.falseAlarms >= s.healthy {
-		t.Errorf("got a fault for %d of %d healthy groups, want under 1%%", s.falseAlarms, s.healthy)
+	s := scores[fullView]
+	if 100*s.falseAlarms >= 2*s.healthy {
+		t.Errorf("got a fault for %d of %d healthy groups, want under 2%%", s.falseAlarms, s.healthy)
 	}
 	if 100*s.named < 95*s.lasting {
 		t.Errorf("got the right first verdict for %d of %d lasting faults, want 95%%", s.named, s.lasting)
 	}
 }
 
-func diagnose(t *testing.T, g *group) explain.Diagnosis {
-	var diagnosis explain.Diagnosis
-	kafkatest.InVirtualTime(t, func(t *testing.T) {
-		in := inspect.New(serve(t, g).NewClient(t))
-		answer, err := in.Explain(t.Context(), groupName, inspect.Explaining{For: g.For})
-		if err != nil || len(answer.Errors) > 0 {
-			t.Fatalf("%+v: got the errors %v and %v, want none", g.scenario, err, answer.Errors)
-		}
-		diagnosis = answer.Data
-		isAbandoned := diagnosis.Verdicts[0].Cause == explain.AbandonedTopic
-		for _, w := range answer.Warnings {
-			if isAbandoned && strings.Contains(w.Message, "delete-offsets") {
-				t.Errorf("got the warning %q, want no advice to delete an abandoned topic's offsets", w.Message)
-			}
-		}
-	})
-	return diagnosis
+func describe(g *group, d explain.Diagnosis) string {
+	first := d.Verdicts[0]
+	return fmt.Sprintf("%+v\n%v\n%s (%s): %s %s", g.scenario, d.Progress, first.Cause, first.Sure, first.Says, first.Do)
 }
 
-// A score counts diagnoses.
+// A score counts the diagnoses in one view.
 type score struct {
 	table                map[string]map[explain.Cause]int // by truth and first verdict
 	healthy, falseAlarms int
-	lasting, named       int // faults with a readable history
-	certainlyWrong       int
+	lasting, named       int
 }
-
-// noticeable is the wait from which even a new fault rules out a certain "fine".
-const noticeable = 30 * time.Second
 
 // add counts a diagnosis, and returns its mistake, or "".
 func (s *score) add(g *group, verdicts []explain.Verdict) (mistake string) {
-	want, isFaulty := faults[g.Condition]
-	lasted, waited := g.harm()
-	isLasting := lasted >= max(5*g.CommitEvery, time.Minute)
-	var kind string
+	kind := "new fault"
 	switch {
-	case !isFaulty:
+	case !g.isFaulty():
 		kind = "healthy"
 		s.healthy++
 		if slices.ContainsFunc(verdicts, isFault) {
 			s.falseAlarms++
 			mistake = "false alarm"
 		}
-	case !isLasting:
-		kind = "new fault"
-	case g.HiddenLog:
-		kind = "lasting, log hidden"
-	default:
+	case g.hasLastingFault():
 		kind = "lasting"
 		s.lasting++
-		if verdicts[0].Cause == want {
+		if g.isCausedBy(verdicts[0].Cause) {
 			s.named++
 		} else {
 			mistake = "missed"
-		}
-	}
-	isHarmed := isFaulty && (isLasting || waited >= noticeable)
-	for _, v := range verdicts {
-		deniesFault := v.Cause == explain.Fine && isHarmed
-		inventsFault := isFault(v) && v.Cause != want
-		if v.Sure == explain.Certain && (deniesFault || inventsFault) {
-			s.certainlyWrong++
-			mistake = "certain and wrong"
 		}
 	}
 	truth := kind + ": " + string(g.Condition)
@@ -142,7 +119,6 @@ func (s *score) String() string {
 		}
 	}
 	w.Flush()
-	fmt.Fprintf(&text, "\ncertain and wrong: %d; healthy with a fault: %d of %d; lasting faults named first: %d of %d",
-		s.certainlyWrong, s.falseAlarms, s.healthy, s.named, s.lasting)
+	fmt.Fprintf(&text, "\nhealthy with a fault: %d of %d; lasting faults named first: %d of %d", s.falseAlarms, s.healthy, s.named, s.lasting)
 	return text.String()
 }

@@ -34,6 +34,20 @@ func newMembers(r *rand.Rand, s scenario) []*member {
 	switch s.Condition {
 	case abandoned:
 		add(0, s.Onset).topic = sideTopic
+	case backlogged:
+		for _, m := range all {
+			m.joins = s.Onset
+		}
+	case crashLoop: // the bad record reaches each member in turn
+		backoff := between(r, 5*time.Second, 2*time.Minute)
+		for i, m := range all {
+			m.leaves = s.Onset + time.Duration(i)*time.Second
+			for last := m; last.leaves < s.end(); {
+				joins := last.leaves + backoff
+				last = add(joins, joins+between(r, 500*time.Millisecond, 10*time.Second))
+				last.client = m.client
+			}
+		}
 	case deployed:
 		step := between(r, 10*time.Second, time.Minute)
 		replacedAfter := oneOf[time.Duration](r, -1, 1) * between(r, time.Second, 8*time.Second)

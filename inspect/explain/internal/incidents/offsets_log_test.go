@@ -33,15 +33,29 @@ func (b *broker) offsetsLog() *partition {
 	}
 	var previous generation
 	for _, g := range b.generations {
-		if b.KIP848 {
+		switch {
+		case b.Manual:
+		case b.KIP848:
 			b.writeEpoch(log, previous, g)
-		} else {
+		default:
 			b.writeGeneration(log, g)
 		}
 		previous = g
 	}
+	if b.view == shortHistory {
+		b.writeNeighbor(log)
+	}
 	slices.SortStableFunc(log.records, func(a, b record) int { return cmp.Compare(a.arrived, b.arrived) })
 	return log
+}
+
+// writeNeighbor adds another group's commits, which reach the read limit within scenario.History.
+func (b *broker) writeNeighbor(log *partition) {
+	key := kmsg.OffsetCommitKey{Version: 1, Group: "neighbor", Topic: mainTopic}
+	value := kmsg.OffsetCommitValue{Version: 3}
+	for at := b.Asked - b.History; at < b.end(); at += b.History / readLimit {
+		log.write(at, key.AppendTo(nil), value.AppendTo(nil))
+	}
 }
 
 func (p *partition) write(at time.Duration, key, value []byte) {

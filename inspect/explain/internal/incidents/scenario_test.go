@@ -19,18 +19,27 @@ const (
 	deployed   condition = "deploy"
 	autoscaled condition = "autoscaling"
 	scheduled  condition = "scheduled job"
+	backlogged condition = "start with a backlog"
 
 	slow      condition = "too slow"
 	surge     condition = "traffic surge"
 	stopped   condition = "stopped"
 	abandoned condition = "abandoned topic"
 	churning  condition = "churn"
+
+	// These three stop at the first record that partition 0 receives after the onset.
+	badRecord     condition = "bad record" // its thread stops
+	hungPartition condition = "hung partition"
+	crashLoop     condition = "crash loop"
+
+	neverCommits condition = "no commits" // from the start
 )
 
 // faults has the correct cause for each condition that is not healthy.
 var faults = map[condition]explain.Cause{
 	slow: explain.FallingBehind, surge: explain.FallingBehind, stopped: explain.Stalled,
 	abandoned: explain.AbandonedTopic, churning: explain.LeavesRepeatedly,
+	badRecord: explain.Stalled, hungPartition: explain.Stalled, crashLoop: explain.Stalled, neverCommits: explain.Stalled,
 }
 
 type traffic string
@@ -56,7 +65,14 @@ type scenario struct {
 	Members, Partitions int
 	OneMember           bool // only the first member slows down or stops
 
+	Client    client
+	FetchSize int64 // records per fetch and partition
+	PollSize  int64 // max.poll.records
+	Manual    bool  // the consumers assign partitions themselves, and are no members
+	NewGroup  bool  // it starts without committed offsets
+
 	CommitEvery      time.Duration
+	CommitCount      int64         // if set, a thread commits after this many records, on average every CommitEvery
 	CommitsUnchanged bool          // as the Java client does
 	Speed, SlowSpeed float64       // relative to the mean traffic
 	Delay            time.Duration // also the length of an outage
@@ -68,14 +84,18 @@ type scenario struct {
 	Timestamps        timestamps
 	Skew              time.Duration
 
-	KIP848, HiddenLog, DroppedTopic bool
+	KIP848, DroppedTopic bool
+
+	// These apply only in the views timeouts and shortHistory.
+	Overload overload
+	History  time.Duration
 }
 
 func newScenario(r *rand.Rand) scenario {
 	s := scenario{
-		Condition: oneOf(r, keepsUp, keepsUp, delayed, recovered, rewound, deployed, autoscaled, scheduled,
-			slow, slow, surge, stopped, stopped, abandoned, churning),
-		For:              oneOf(r, 0, 0, 0, 0, 30*time.Second),
+		Condition: oneOf(r, keepsUp, keepsUp, delayed, recovered, rewound, deployed, autoscaled, scheduled, backlogged,
+			slow, slow, surge, stopped, stopped, abandoned, churning, badRecord, hungPartition, crashLoop, neverCommits),
+		For:              oneOf(r, defaultFor, defaultFor, defaultFor, defaultFor, 30*time.Second),
 		Members:          1 + r.IntN(3),
 		OneMember:        r.IntN(2) == 0,
 		CommitEvery:      between(r, 100*time.Millisecond, 5*time.Minute),
@@ -90,7 +110,7 @@ func newScenario(r *rand.Rand) scenario {
 		Timestamps:       accurate,
 		Skew:             oneOf[time.Duration](r, -1, 1) * between(r, 2*time.Second, 2*time.Hour),
 		KIP848:           r.IntN(2) == 0,
-		HiddenLog:        r.IntN(4) == 0,
+		History:          between(r, 10*time.Second, 5*time.Minute),
 		DroppedTopic:     r.IntN(5) == 0,
 	}
 	s.Partitions = s.Members + r.IntN(3)
@@ -107,14 +127,69 @@ func newScenario(r *rand.Rand) scenario {
 	}
 	s.Onset = between(r, 5*time.Minute, 10*time.Minute) + 4*s.CommitEvery
 	s.Asked = s.Onset + time.Duration(r.Int64N(int64(8*time.Minute+10*s.CommitEvery)))
+	s.Overload = newOverload(r, s.For)
+	s.chooseClient(r)
 	return s
 }
 
+func (s *scenario) chooseClient(r *rand.Rand) {
+	s.Client = oneOf(r, concurrent, librdkafka, java)
+	s.FetchSize = oneOf[int64](r, 100, 1000, 5000) // 1 MiB of records of 10 kB, 1 kB or 200 bytes
+	if s.Client != concurrent {
+		s.Partitions *= 1 + r.IntN(2)
+		s.CommitsUnchanged = s.Client == java
+	}
+	// Users lower max.poll.records for slow handlers.
+	s.PollSize = min(s.recordsIn(between(r, time.Second, 30*time.Second)), 500)
+	if r.IntN(8) == 0 {
+		s.CommitCount = s.recordsIn(s.CommitEvery)
+	}
+	switch s.Condition {
+	case neverCommits:
+		s.NewGroup = true
+	case backlogged:
+		s.NewGroup = r.IntN(2) == 0
+	case keepsUp, recovered, slow, stopped, hungPartition:
+		s.Manual = r.IntN(6) == 0
+	}
+	if s.Manual {
+		s.KIP848, s.DroppedTopic = false, false
+	}
+}
+
+// recordsIn returns how many records a thread receives in d on average, and at least one.
+func (s *scenario) recordsIn(d time.Duration) int64 {
+	rate := s.Rate
+	if s.Client != concurrent {
+		rate *= float64(s.Partitions) / float64(s.Members)
+	}
+	return max(int64(rate*d.Seconds()), 1)
+}
+
+// commitGap returns the time between the commits of a thread that has a backlog.
+func (s *scenario) commitGap() time.Duration {
+	if s.Condition != slow {
+		return s.CommitEvery
+	}
+	records := s.CommitCount
+	if s.Client == java {
+		records = max(records, s.PollSize)
+	}
+	perMinute := s.SlowSpeed * float64(s.recordsIn(time.Minute))
+	return max(s.CommitEvery, time.Duration(float64(records)/perMinute*float64(time.Minute)))
+}
+
+// isStuckAt reports whether no member can handle a record.
+func (s *scenario) isStuckAt(partition int32, r record) bool {
+	hasBadRecord := s.Condition == badRecord || s.Condition == hungPartition || s.Condition == crashLoop
+	return hasBadRecord && partition == 0 && r.arrived >= s.Onset
+}
+
 // end is a time after Explain has returned.
-func (s scenario) end() time.Duration { return s.Asked + s.For + 20*time.Second }
+func (s *scenario) end() time.Duration { return s.Asked + s.For + 20*time.Second }
 
 // arrivalRate returns the records per second that a partition receives at a time.
-func (s scenario) arrivalRate(at time.Duration) float64 {
+func (s *scenario) arrivalRate(at time.Duration) float64 {
 	rate := s.Rate
 	if s.Condition == surge && at >= s.Onset {
 		rate *= s.Speed / max(s.SlowSpeed, 0.3)
@@ -129,7 +204,7 @@ func (s scenario) arrivalRate(at time.Duration) float64 {
 }
 
 // capacity returns the records per second that the owner of a partition can handle at a time.
-func (s scenario) capacity(partition int32, at time.Duration) float64 {
+func (s *scenario) capacity(partition int32, at time.Duration) float64 {
 	isAffected := !s.OneMember || int(partition)%s.Members == 0
 	switch {
 	case !isAffected:
