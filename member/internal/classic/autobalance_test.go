@@ -1,6 +1,7 @@
 package classic
 
 import (
+	"context"
 	"slices"
 	"testing"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/autobalance"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
+	"github.com/groupkit/groupkit/member/internal/planner"
 	"github.com/groupkit/groupkit/member/internal/replan"
 )
 
@@ -67,13 +69,12 @@ func (p *process) addAutoBalance(observeOnly bool) *Owner {
 	owner.AutoBalance = autobalance.New(time.Second)
 	owner.Scaler = &autobalance.Scaler{Concurrency: 1}
 	owner.ObserveOnly = func() bool { return observeOnly }
-	owner.RetryDelay = func(string) time.Duration { return 0 }
 	return owner
 }
 
 func TestAutoBalanceRelievesAnOverloadedMember(t *testing.T) {
 	inProcess(t, func(t *testing.T, p *process) {
-		p.addAutoBalance(false)
+		p.addAutoBalance(false).RetryDelay = func(string) time.Duration { return 0 }
 		p.serveTraffic(skewedTraffic, "m1", "other")
 		p.start()
 		for len(p.eventsOf(events.LoadRebalance)) == 0 && time.Since(p.started) < time.Minute {
@@ -82,6 +83,31 @@ func TestAutoBalanceRelievesAnOverloadedMember(t *testing.T) {
 		wantEqual(t, "the busiest member", p.last(events.LoadRebalance).Subject, "m1")
 		wantEqual(t, "its partitions", len(p.last(events.Assigned).Assigned[0].Partitions), 1)
 		wantEqual(t, "counted rebalances", p.joinNote().LoadRebalances, 1)
+	})
+}
+
+func TestAutoBalanceBacksOffIfItsPlansAreVetoed(t *testing.T) {
+	inProcess(t, func(t *testing.T, p *process) {
+		p.config.Planner.OnPlan = func(context.Context, planner.Proposal) (assign.Plan, error) { return assign.Plan{}, planner.ErrVeto }
+		p.addAutoBalance(false)
+		p.serveTraffic(skewedTraffic, "m1", "other")
+		p.start()
+		pass(2 * time.Minute)
+		wantEqual(t, "LoadRebalance events", len(p.eventsOf(events.LoadRebalance)), 2)
+	})
+}
+
+func TestAutoBalanceEstimatesTheGroupSizeOnlyDuringTheTerm(t *testing.T) {
+	inProcess(t, func(t *testing.T, p *process) {
+		scaler := p.addAutoBalance(false).Scaler
+		p.serveTraffic(evenTraffic, "m1", "other")
+		p.start()
+		pass(6 * time.Minute)
+		_, known := scaler.Scale()
+		wantEqual(t, "an estimate during the term", known, true)
+		p.Stop()
+		_, known = scaler.Scale()
+		wantEqual(t, "an estimate after the term", known, false)
 	})
 }
 
@@ -154,13 +180,19 @@ func TestAutoBalanceReportsAFailureEverLessOften(t *testing.T) {
 }
 
 func TestAutoBalanceNeedsCommitsButNoEndOffsetsToAssign(t *testing.T) {
-	for key, fallbacks := range map[kmsg.Key]int{kmsg.OffsetFetch: 1, kmsg.ListOffsets: 0} {
+	for key, c := range map[kmsg.Key]struct {
+		reply     reply
+		fallbacks int
+	}{
+		kmsg.OffsetFetch: {reply{Err: kerr.GroupAuthorizationFailed}, 1},
+		kmsg.ListOffsets: {lost, 0},
+	} {
 		runProcess(t, key.Name(), func(t *testing.T, p *process) {
 			p.addAutoBalance(false)
-			p.Reply(key, lost)
+			p.Reply(key, c.reply)
 			p.start()
 			pass(sessionTimeout / 3)
-			wantEqual(t, "Fallback events", len(p.eventsOf(events.Fallback)), fallbacks)
+			wantEqual(t, "Fallback events", len(p.eventsOf(events.Fallback)), c.fallbacks)
 			wantEqual(t, "the assignment", p.last(events.Assigned).Assigned, inT(0, 1, 2, 3))
 		})
 	}
@@ -172,6 +204,7 @@ func TestReplanOnLoadSamplesEndOffsetsOnlyDuringTheTerm(t *testing.T) {
 		p.serveTraffic(evenTraffic)
 		p.start()
 		before := len(p.Arrivals(kmsg.ListOffsets))
+		wantEqual(t, "the rebalance requested the lag", before > 0, true)
 		pass(3 * replan.SampleInterval)
 		p.follow(nil)
 		p.rejoin()

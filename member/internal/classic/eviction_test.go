@@ -27,7 +27,8 @@ func TestEvictionThatKgoHidesEndsTheTerm(t *testing.T) {
 			p.config.Protocols[0] = eager
 			start(p)
 			wantEqual(t, "IsEager", p.IsEager(), true)
-			p.Reply(kmsg.JoinGroup, reply{Err: kerr.UnknownMemberID}, reply{Delay: slow})
+			p.Reply(kmsg.JoinGroup, reply{Err: kerr.UnknownMemberID}, reply{Delay: slow}, reply{})
+			p.Reply(kmsg.SyncGroup, reply{Err: kerr.RebalanceInProgress}, reply{}) // the second JoinGroup is no new eviction
 			p.wantEnd(p.rejoin(), kerr.UnknownMemberID)
 			wantEqual(t, "IsEager outside the group", p.IsEager(), false)
 			pass(slow)

@@ -37,6 +37,40 @@ func TestConversionBackWithoutARebalanceTriggersAnElection(t *testing.T) {
 	})
 }
 
+func TestConversionBackWithARebalanceNeedsNoOther(t *testing.T) {
+	for name, elect := range map[string]func(*process){
+		"follower": func(p *process) { p.follow(encodeAssignment(0, 1, 2, 3)) },
+		"leader": func(p *process) {
+			scripted.Edit(p.Coordinator, func(*kmsg.JoinGroupRequest, *kmsg.JoinGroupResponse) {})
+		},
+	} {
+		runProcess(t, name, func(t *testing.T, p *process) {
+			p.follow(foreignAssignment("t", 0, 1, 2, 3))
+			p.Reply(kmsg.OffsetFetch, serverSideProbe, reply{})
+			p.start()
+			wantEqual(t, "server-side at first", p.isServerSide(), true)
+			elect(p)
+			p.rejoin()
+			wantEqual(t, "server-side after the rebalance", p.isServerSide(), false)
+			pass(2 * sessionTimeout)
+			p.wantEvents(events.Joining, 0, 0)
+		})
+	}
+}
+
+func TestConversionIsProbedOncePerSessionAfterManyRebalances(t *testing.T) {
+	inProcess(t, func(t *testing.T, p *process) {
+		p.follow(foreignAssignment("t", 0))
+		p.Reply(kmsg.OffsetFetch, serverSideProbe)
+		p.start()
+		p.rejoin()
+		pass(sessionTimeout)
+		before := len(p.Arrivals(kmsg.OffsetFetch))
+		pass(sessionTimeout)
+		wantEqual(t, "probes", len(p.Arrivals(kmsg.OffsetFetch))-before, 1)
+	})
+}
+
 func TestConversionProbeIsDiscardedAfterAnElection(t *testing.T) {
 	inProcess(t, func(t *testing.T, p *process) {
 		p.start()
@@ -202,4 +236,12 @@ func TestAssignmentOfAnUnsubscribedTopicIsAFaultWhileItLasts(t *testing.T) {
 		l.sync(step.assignment)
 		wantError(t, l.events.Faults().Err(), step.want)
 	}
+}
+
+func TestAssignmentFaultEndsWithTheMembership(t *testing.T) {
+	l := newLeader(t, Config{})
+	l.join()
+	l.sync(foreignAssignment("u", 3))
+	clientHook{l.Group}.OnGroupManageError(kerr.UnknownMemberID)
+	wantError(t, l.events.Faults().Err(), "")
 }

@@ -1,6 +1,7 @@
 package classic
 
 import (
+	"encoding/binary"
 	"log/slog"
 	"testing"
 	"time"
@@ -63,13 +64,15 @@ func TestSubscriptionReportsTheNotesThatDoNotFit(t *testing.T) {
 func TestSubscriptionOfAMemberIsMarkedAndOffersWarmUps(t *testing.T) {
 	inProcess(t, func(t *testing.T, p *process) {
 		owner := p.addOwner()
-		owner.WarmUps = func() []memberbytes.WarmUp { return nil }
+		owner.WarmUps = func() []memberbytes.WarmUp {
+			return []memberbytes.WarmUp{{Partitions: memberbytes.Partitions{"t": {2}}, Since: 1}}
+		}
 		owner.Unstarted = func() memberbytes.Partitions { return memberbytes.Partitions{"t": {1}} }
 		owner.WarmUpTimeout = time.Second
 		last := p.recordSubscriptions()
 		p.start()
 		_, note := readSubscription(t, cooperative.Name, last())
-		wantEqual(t, "the note", note, memberbytes.JoinNote{Warms: true, WarmUpMillis: 1000, Unstarted: owner.Unstarted()})
+		wantEqual(t, "the note", note, memberbytes.JoinNote{Warms: true, WarmUpMillis: 1000, Warming: owner.WarmUps(), Unstarted: owner.Unstarted()})
 		wantEqual(t, "marked", groupmeta.IsGroupkitMember(last()), true)
 	})
 }
@@ -111,4 +114,16 @@ func TestPlainRemembersItsPlanOnlyWhileItLeads(t *testing.T) {
 	wantEqual(t, "the claims", m.Owned, inT(0))
 	receive(0, 1)
 	wantEqual(t, "the reason after another leader's plan", lead(), "first")
+}
+
+// Java leaders from 3.0 to 3.3 read the generation only from the user data.
+func TestSubscriptionNotesTheGenerationOnlyForCooperativeSticky(t *testing.T) {
+	for protocol, want := range map[string]int32{groupmeta.CooperativeSticky: 7, cooperative.Name: -1} {
+		l := newLeader(t, Config{JoinData: func() []byte { return []byte("hi") }})
+		l.use(groupmeta.Protocol{Name: protocol, Cooperative: true})
+		l.generation = 7
+		var metadata kmsg.ConsumerMemberMetadata
+		wantError(t, metadata.ReadFrom(l.join()), "")
+		wantEqual(t, protocol, int32(binary.BigEndian.Uint32(metadata.UserData)), want)
+	}
 }

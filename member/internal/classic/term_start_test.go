@@ -227,12 +227,13 @@ func TestTokenRequestGetsMoreTimeOnASlowCoordinator(t *testing.T) {
 func TestTokenIsStoredBeforeTheTermBegins(t *testing.T) {
 	inProcess(t, func(t *testing.T, p *process) {
 		var generations capture.Events[int32]
-		p.addOwner().StoreToken = func(term *leadership.Term, owned func() (int32, []assign.TopicPartitions), _ func()) func() {
+		p.addOwner().StoreToken = func(term *leadership.Term, owned func() (int32, []assign.TopicPartitions), blocked func()) func() {
 			record := func() {
 				generation, _ := owned()
 				generations.Add(generation)
 			}
 			record()
+			blocked()
 			time.Sleep(slow)
 			return func() {
 				<-term.Resigned()
@@ -240,9 +241,28 @@ func TestTokenIsStoredBeforeTheTermBegins(t *testing.T) {
 			}
 		}
 		p.start()
+		p.rejoin()
+		p.wantEvents(events.Joining, 0, 0) // kgo does not wait for a blocked store
 		pass(slow)
 		p.wantEvents(events.Leading, slow)
 		p.Stop()
 		wantEqual(t, "the generations to commit in", generations.All(), []int32{1, -1})
+	})
+}
+
+func TestTokenIsNotRaisedForAMemberOfALaterRebalance(t *testing.T) {
+	inProcess(t, func(t *testing.T, p *process) {
+		p.storeToken("brief", "2")
+		p.describe(stableWith(groupkitMember("m1")))
+		p.Reply(kmsg.OffsetFetch, reply{Err: kerr.UnstableOffsetCommit})
+		p.start()
+		pass(heartbeat)
+		scripted.Edit(p.Coordinator, func(_ *kmsg.JoinGroupRequest, resp *kmsg.JoinGroupResponse) {
+			resp.Members = append(resp.Members, joinedMember{MemberID: "brief", ProtocolMetadata: otherClient("").ProtocolMetadata})
+		})
+		p.rejoin()
+		p.Reply(kmsg.OffsetFetch)
+		pass(heartbeat)
+		p.wantTerms(1, 1)
 	})
 }

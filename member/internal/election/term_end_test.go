@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -43,6 +44,7 @@ type soleCandidate struct {
 	candidate
 	*scripted.Coordinator
 	t       *testing.T
+	linger  time.Duration // how long Lead runs after its term
 	started time.Time
 	running atomic.Pointer[leadership.Term]
 }
@@ -66,6 +68,7 @@ func (s *soleCandidate) start() {
 		Lead: func(ctx context.Context, term *leadership.Term) error {
 			s.running.Store(term)
 			<-ctx.Done()
+			time.Sleep(s.linger)
 			return nil
 		},
 	})
@@ -76,11 +79,11 @@ func (s *soleCandidate) start() {
 	pass(0)
 }
 
-// follow makes another process compute the verdicts, all of which name the candidate.
-func (s *soleCandidate) follow() {
+// follow makes another process compute the verdicts, all of which give the candidate the term with this number.
+func (s *soleCandidate) follow(number int64) {
 	scripted.Edit(s.Coordinator, func(_ *kmsg.JoinGroupRequest, resp *kmsg.JoinGroupResponse) { resp.LeaderID = "other" })
 	scripted.Edit(s.Coordinator, func(req *kmsg.SyncGroupRequest, resp *kmsg.SyncGroupResponse) {
-		verdict := memberbytes.Verdict{Ballot: memberbytes.Ballot{Number: 1, Leader: req.MemberID}}
+		verdict := memberbytes.Verdict{Ballot: memberbytes.Ballot{Number: number, Leader: req.MemberID}, Clean: true}
 		resp.MemberAssignment = verdict.Encode()
 	})
 }
@@ -110,7 +113,7 @@ func TestTermCountsFromTheRequestThatStartedTheSession(t *testing.T) {
 	} {
 		runAlone(t, name, func(t *testing.T, s *soleCandidate) {
 			if c.follows {
-				s.follow()
+				s.follow(1)
 			}
 			s.Reply(kmsg.JoinGroup, slowly, noResponse)
 			s.Reply(kmsg.SyncGroup, slowly)
@@ -134,7 +137,7 @@ func TestTermDoesNotBeginWithoutAValidLease(t *testing.T) {
 		"heartbeat rejected after SyncGroup": {reply{}, []reply{{Err: kerr.RebalanceInProgress}}},
 	} {
 		runAlone(t, name, func(t *testing.T, s *soleCandidate) {
-			s.follow()
+			s.follow(1)
 			s.Reply(kmsg.JoinGroup, reply{}, noResponse)
 			s.Reply(kmsg.SyncGroup, c.sync)
 			s.Reply(kmsg.Heartbeat, c.heartbeats...)
@@ -234,11 +237,54 @@ func TestTermEndsAtOnceIfTheMemberIDIsGone(t *testing.T) {
 		s.wantEnd(0, lease.ErrLost)
 	})
 	runAlone(t, "JoinGroup returns another ID", func(t *testing.T, s *soleCandidate) {
-		s.follow()
+		s.follow(1)
 		s.start()
 		scripted.Edit(s.Coordinator, func(_ *kmsg.JoinGroupRequest, resp *kmsg.JoinGroupResponse) { resp.MemberID = "new" })
 		s.Reply(kmsg.JoinGroup, reply{}, noResponse)
 		s.setPriority(1)
 		s.wantEnd(0, lease.ErrLost)
 	})
+}
+
+func TestTermSurvivesAHeartbeatThatItsJoinGroupOvertook(t *testing.T) {
+	runAlone(t, "slow JoinGroup", func(t *testing.T, s *soleCandidate) {
+		s.Reply(kmsg.JoinGroup, reply{}, slowly)
+		s.Reply(kmsg.Heartbeat, reply{Err: kerr.IllegalGeneration}, reply{})
+		s.start()
+		s.setPriority(1)
+		pass(session)
+		s.wantResigned(t)
+	})
+}
+
+func TestTermAfterAnEndedOne(t *testing.T) {
+	runAlone(t, "waits for Lead despite a clean verdict", func(t *testing.T, s *soleCandidate) {
+		s.linger = session
+		s.follow(1)
+		s.start()
+		s.follow(2)
+		s.Reply(kmsg.Heartbeat, reply{Err: kerr.UnknownMemberID}, reply{})
+		pass(2 * session)
+		within(t, "the next term began", s.ended(), s.began(), s.linger, s.linger)
+		if e := s.last(events.LeadReturned); e.Generation != 1 || e.Member != "m1" {
+			t.Errorf("got LeadReturned for %s in generation %d, want m1 and 1", e.Member, e.Generation)
+		}
+	})
+	for _, key := range []kmsg.Key{kmsg.JoinGroup, kmsg.SyncGroup} {
+		runAlone(t, "begins after an expiry during "+key.Name(), func(t *testing.T, s *soleCandidate) {
+			s.Reply(key, reply{}, slowly, reply{})
+			s.Reply(kmsg.Heartbeat, reply{Err: kerr.UnknownServerError})
+			s.start()
+			pass(sessionLease - time.Second)
+			s.setPriority(1)
+			s.wantEnd(sessionLease, lease.ErrExpired)
+			pass(slowResponse)
+			wantLeader(t, &s.candidate)
+			for _, e := range slices.Concat(s.all(events.Elected), s.all(events.Assigned)) {
+				if e.State == events.StateFenced {
+					t.Errorf("got %s in the state fenced, want the rebalance to end that state", e.Kind)
+				}
+			}
+		})
+	}
 }
