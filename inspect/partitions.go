@@ -84,10 +84,11 @@ func (p Partition) NotPreferred() bool {
 //     reassigned counts as under-replicated.
 //
 // Partitions are read with DescribeTopicPartitions (KIP-966) in pages of 2,000, which avoids
-// holding a second copy of a large cluster in memory. If a page fails, the earlier rows are
-// returned, and an error names the missing topics. Brokers without that API (before Kafka 3.8, in
-// ZooKeeper mode, or other servers) get a single Metadata request instead. ELR and LastKnownELR are
-// then nil, with the warning [CodeUnsupported].
+// holding a second copy of a large cluster in memory. Each page shows its own moment of the call.
+// If a page fails, the earlier rows are returned, and an error names the missing and incomplete
+// topics. Brokers without that API (before Kafka 3.8, in ZooKeeper mode, or other servers) get a
+// single Metadata request instead. ELR and LastKnownELR are then nil, with the warning
+// [CodeUnsupported].
 //
 // Leaders come from the responding broker's metadata cache. While there is no controller (see
 // [Inspector.Controller]), a dead broker is still shown as the leader; [CheckLiveness] detects
@@ -163,7 +164,7 @@ func readPartitions[Row any](ctx context.Context, in *Inspector, topics []string
 			table.wanted[topic] = index
 		}
 	}
-	err := in.cluster.Partitions(ctx, topics, table.addPage)
+	truncated, err := in.cluster.Partitions(ctx, topics, table.addPage, table.discard)
 	if in.cluster.IsUnsupported(ctx, (&kmsg.DescribeTopicPartitionsRequest{}).Key(), err) {
 		table.warnings = append(table.warnings, Problem{
 			Code: CodeUnsupported, Target: problem.Cluster, Cause: err,
@@ -173,6 +174,9 @@ func readPartitions[Row any](ctx context.Context, in *Inspector, topics []string
 	}
 	if err != nil && len(table.received) == 0 {
 		return nil, err
+	}
+	if err != nil {
+		delete(table.received, truncated) // so that an error names it
 	}
 	table.finish(topics, err)
 	return table, nil
@@ -206,6 +210,12 @@ func (t *partitionTable[Row]) topic(name *string, code int16, internal bool) boo
 		t.errors = append(t.errors, rpc.TopicProblem(*name, err))
 	}
 	return err == nil
+}
+
+// discard forgets a topic's earlier pages.
+func (t *partitionTable[Row]) discard(topic string) {
+	t.rows = slices.DeleteFunc(t.rows, func(row Row) bool { return t.id(row).Topic == topic })
+	delete(t.received, topic)
 }
 
 func withRacks(row Partition, racks map[int32]*string) Partition {
