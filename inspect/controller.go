@@ -9,11 +9,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/problem"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // Values of [Controller].Mode.
@@ -139,8 +141,9 @@ type Migration struct {
 // KafkaApis).
 //
 // The request goes to up to five brokers concurrently. Each broker forwards it to the node that it
-// believes to be the controller, and Controller uses the response with the highest epoch. If the
-// quorum has no leader, [Controller.Node] is nil and the answer reports [CodeNoLeader].
+// believes to be the controller, and Controller uses the response with the highest epoch. During an
+// election, it checks once more after a short pause. If the quorum still has no leader,
+// [Controller.Node] is nil and the answer reports [CodeNoLeader].
 // [QuorumNode.Directory] and [QuorumNode.Endpoints] require DescribeQuorum v2 (Kafka 3.9).
 // [Controller.Dynamic] comes from the finalized features in ApiVersions (KIP-584).
 //
@@ -158,9 +161,28 @@ type Migration struct {
 // [CodeNotAuthorized].
 func (in *Inspector) Controller(ctx context.Context) (Answer[Controller], error) {
 	answer := newAnswer[Controller]()
-	brokers, err := in.cluster.Metadata(ctx, []string{})
+	second := answer
+	mayBeMoving, err := in.addController(ctx, &answer)
 	if err != nil {
 		return answer.fail(problem.UnreachableCluster(in.client, err))
+	}
+	if !mayBeMoving || !xtime.Sleep(ctx, rpc.PropagationDelay) {
+		return answer, nil
+	}
+	ctx, cancel := rpc.Optional(ctx)
+	defer cancel()
+	if _, err := in.addController(ctx, &second); err == nil && second.Data.Node != nil {
+		return second, nil
+	}
+	return answer, nil
+}
+
+// addController fills in the answer, and reports whether an election could explain that it has no controller.
+// It fails only if no broker responds.
+func (in *Inspector) addController(ctx context.Context, answer *Answer[Controller]) (mayBeMoving bool, err error) {
+	brokers, err := in.cluster.Metadata(ctx, []string{})
+	if err != nil {
+		return false, err
 	}
 	answer.ClusterID = brokers.ClusterID
 
@@ -168,11 +190,10 @@ func (in *Inspector) Controller(ctx context.Context) (Answer[Controller], error)
 	if err != nil {
 		p := in.quorumProblem(ctx, err)
 		if p.Code == CodeUnsupported {
-			in.addMetadataController(ctx, brokers, p, &answer)
-		} else {
-			answer.missing(p)
+			return in.addMetadataController(ctx, brokers, p, answer), nil
 		}
-		return answer, nil
+		answer.missing(p)
+		return errors.Is(err, kerr.NotLeaderForPartition) || errors.Is(err, kerr.NotController), nil
 	}
 	answer.Data = controllerFrom(quorum)
 	answer.Data.Dynamic = in.cluster.DynamicQuorum(ctx)
@@ -182,11 +203,11 @@ func (in *Inspector) Controller(ctx context.Context) (Answer[Controller], error)
 			Message: "the controller quorum has no leader: an election is in progress, or a majority of the voters is not up",
 		})
 	}
-	return answer, nil
+	return answer.Data.Node == nil, nil
 }
 
-// addMetadataController completes the answer for brokers without DescribeQuorum.
-func (in *Inspector) addMetadataController(ctx context.Context, metadata *kmsg.MetadataResponse, unsupported Problem, answer *Answer[Controller]) {
+// addMetadataController is addController for brokers without DescribeQuorum.
+func (in *Inspector) addMetadataController(ctx context.Context, metadata *kmsg.MetadataResponse, unsupported Problem, answer *Answer[Controller]) (mayBeMoving bool) {
 	node, err := in.cluster.MetadataController(ctx, metadata)
 	switch {
 	case err == nil:
@@ -200,6 +221,7 @@ func (in *Inspector) addMetadataController(ctx context.Context, metadata *kmsg.M
 	default:
 		answer.missing(problem.From(err, problem.Cluster, "determine the controller with Metadata", "DESCRIBE on the cluster"))
 	}
+	return err != nil && !errors.Is(err, rpc.ErrRandomController)
 }
 
 func controllerFrom(quorum *rpc.QuorumPartition) Controller {
