@@ -304,13 +304,13 @@ func (f *coordinatorFacts) rows() []Coordinator {
 	return rows
 }
 
-func anyDisagrees(rows []Coordinator) bool {
-	for _, row := range rows {
-		if row.Agrees != nil && !*row.Agrees {
-			return true
-		}
+// isInconsistent reports whether the metadata and FindCoordinator contradict each other.
+func (c Coordinator) isInconsistent() bool {
+	if c.Agrees != nil {
+		return !*c.Agrees
 	}
-	return false
+	isOffline := c.Partition != nil && c.Leader == nil
+	return isOffline && c.Coordinator != nil
 }
 
 // Hash returns the hash from which Kafka derives a group's partition of __consumer_offsets. See

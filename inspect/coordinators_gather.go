@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -40,7 +41,7 @@ func (in *Inspector) gatherCoordinators(ctx context.Context, kind rpc.Coordinato
 	f.topic, f.named = in.lookUpCoordinators(ctx, topic, names)
 	f.resized = in.cluster.InferPlacement(ctx, f.topic, names...)
 	f.disputed = in.cluster.Disagreements(ctx, f.topic, names)
-	if anyDisagrees(f.rows()) {
+	if slices.ContainsFunc(f.rows(), Coordinator.isInconsistent) {
 		in.lookUpAgain(ctx, f)
 	}
 	f.replication = in.stateReplication(ctx, f.topic)

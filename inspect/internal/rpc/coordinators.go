@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -263,6 +264,13 @@ func (cluster *Cluster) ConcealedCoordinators(ctx context.Context, brokers []kms
 	ctx, cancel := Step(ctx, Half)
 	defer cancel()
 	at, failed := cluster.CoordinatorsByDescribing(ctx, brokers, unlisted)
+	// All brokers can reject a group that moves between their responses.
+	rejected := slices.DeleteFunc(slices.Clone(unlisted), func(group string) bool {
+		_, accepted := at[group]
+		return accepted || failed[group] != nil
+	})
+	moved, _ := cluster.CoordinatorsByDescribing(ctx, brokers, rejected)
+	maps.Copy(at, moved)
 	if len(found)+len(at) == 0 {
 		return nil
 	}
@@ -339,8 +347,8 @@ type GroupResult[T any] struct {
 // group. at has the coordinators already known and may be nil; the rest are looked up. send
 // performs one request. Groups missing from its result get its error, or ErrOmitted if that is nil.
 //
-// Groups whose coordinator has moved or is loading are retried until ctx is done, and then keep
-// that error. Brokers are queried concurrently, so a hung broker does not delay the others.
+// Groups whose coordinator has moved, is loading or was fenced are retried until ctx is done, and then
+// keep that error. Brokers are queried concurrently, so a hung broker does not delay the others.
 func Coordinators[T any](ctx context.Context, cluster *Cluster, groups []string, at map[string]int32, send func(ctx context.Context, node int32, groups []string) (map[string]GroupResult[T], error)) map[string]GroupResult[T] {
 	ctx, cancel := Bounded(ctx)
 	defer cancel()
@@ -397,7 +405,9 @@ func sendToCoordinators[T any](ctx context.Context, cluster *Cluster, groups []s
 	}
 	var mu sync.Mutex
 	sendBatch := func(node int32, batch []string) {
-		results, err := send(ctx, node, batch)
+		results, err := unlessFenced(ctx, cluster, node, func(ctx context.Context) (map[string]GroupResult[T], error) {
+			return send(ctx, node, batch)
+		})
 		if err == nil {
 			err = ErrOmitted
 		}

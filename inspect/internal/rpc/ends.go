@@ -13,6 +13,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/internal/topicpart"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // PartitionID names a partition.
@@ -69,8 +70,8 @@ type unknownEnds struct {
 }
 
 // LogEnds reads the offsets of the wanted partitions, with one request per leader and kind of
-// offset. Partitions whose leader has changed are retried once on the new leader. Failures are
-// summarized in one problem per cause.
+// offset. Partitions whose leader has changed are retried on the new leader, and once more after a
+// pause if the change is still propagating. Failures are summarized in one problem per cause.
 func (cluster *Cluster) LogEnds(ctx context.Context, topics map[string]*TopicLeaders, wanted []PartitionID) (map[PartitionID]LogEnds, []problem.Problem) {
 	r := &endsReader{
 		cluster: cluster, topics: topics,
@@ -84,21 +85,48 @@ func (cluster *Cluster) LogEnds(ctx context.Context, topics map[string]*TopicLea
 	stepCtx, cancel := Step(ctx, firstReadShare)
 	r.read(stepCtx, wanted)
 	cancel()
-	if len(r.reasons) > 0 && ctx.Err() == nil {
-		before, failed := r.topics, slices.SortedFunc(maps.Keys(r.reasons), PartitionID.Compare)
-		r.topics = cluster.Leaders(ctx, topicsAmong(failed), nil).ByName
-		var moved []PartitionID
-		for _, p := range failed {
-			if now := LeaderIn(r.topics, p); now >= 0 && now != LeaderIn(before, p) {
-				delete(r.reasons, p)
-				moved = append(moved, p)
-			}
-		}
-		stepCtx, cancel = Bounded(ctx)
-		r.read(stepCtx, moved)
-		cancel()
+	r.readAgain(ctx, func(error) bool { return false })
+	if r.hasLeaderChange() && xtime.Sleep(ctx, PropagationDelay) {
+		r.readAgain(ctx, isLeaderChange)
 	}
 	return r.ends, r.problems()
+}
+
+// readAgain looks up the leaders of the partitions that failed. It reads those that have another leader, or whose
+// error is transient.
+func (r *endsReader) readAgain(ctx context.Context, isTransient func(error) bool) {
+	if len(r.reasons) == 0 || ctx.Err() != nil {
+		return
+	}
+	before := r.topics
+	failed := slices.SortedFunc(maps.Keys(r.reasons), PartitionID.Compare)
+	r.topics = r.cluster.Leaders(ctx, topicsAmong(failed), nil).ByName
+	var retried []PartitionID
+	for _, p := range failed {
+		leader := LeaderIn(r.topics, p)
+		maySucceed := leader != LeaderIn(before, p) || isTransient(r.reasons[p].err)
+		if leader >= 0 && maySucceed {
+			delete(r.reasons, p)
+			retried = append(retried, p)
+		}
+	}
+	ctx, cancel := Bounded(ctx)
+	defer cancel()
+	r.read(ctx, retried)
+}
+
+func (r *endsReader) hasLeaderChange() bool {
+	for _, why := range r.reasons {
+		if isLeaderChange(why.err) {
+			return true
+		}
+	}
+	return false
+}
+
+// isLeaderChange reports whether err comes from a former leader, or from a new one that is not ready (KIP-207).
+func isLeaderChange(err error) bool {
+	return err == kerr.NotLeaderForPartition || err == kerr.OffsetNotAvailable
 }
 
 func topicsAmong(sorted []PartitionID) []string {

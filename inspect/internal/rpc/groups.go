@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -128,6 +129,29 @@ func (cluster *Cluster) Groups(ctx context.Context, brokers []kmsg.MetadataRespo
 	}
 	slices.SortFunc(all.Problems, func(a, b problem.Problem) int { return strings.Compare(a.Target, b.Target) })
 	return all
+}
+
+// AllGroups lists the groups of all brokers. metadata must include __consumer_offsets.
+//
+// A group that moves between two brokers' responses may be in neither. So if the topic's leaders have changed
+// meanwhile, the groups are listed once more, unless the listing already reports that it is incomplete.
+func (cluster *Cluster) AllGroups(ctx context.Context, metadata *kmsg.MetadataResponse) Listing {
+	listing := cluster.Groups(ctx, metadata.Brokers, nil)
+	before := OffsetsTopicFrom(metadata)
+	if before.Count == nil || len(listing.Problems) > 0 {
+		return listing
+	}
+	checking, cancel := Optional(ctx)
+	defer cancel()
+	after, metadata, err := cluster.OffsetsTopicAndBrokers(checking)
+	sameLeader := func(a, b kmsg.MetadataResponseTopicPartition) bool { return a.Leader == b.Leader }
+	if err != nil || maps.EqualFunc(before.Partitions, after.Partitions, sameLeader) {
+		return listing
+	}
+	again := cluster.Groups(ctx, metadata.Brokers, nil)
+	maps.Copy(listing.Groups, again.Groups)
+	listing.Problems = again.Problems
+	return listing
 }
 
 // groupsOf lists one broker's groups, retrying while the coordinator is loading.

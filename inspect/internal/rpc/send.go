@@ -104,7 +104,9 @@ func (cluster *Cluster) sendRouted(ctx context.Context, req kmsg.Request) (kmsg.
 // refreshAddresses has the client reload the broker addresses in the background, if err may mean that a broker
 // has moved. Requests by broker ID never do that, and the client's routing may reach no seed before a deadline.
 func (cluster *Cluster) refreshAddresses(err error) {
-	if (isConnectionError(err) || errors.Is(err, context.DeadlineExceeded)) && len(cluster.client.DiscoveredBrokers()) > 0 {
+	_, closedInHandshake := errors.AsType[*kgo.ErrFirstReadEOF](err)
+	mayHaveMoved := closedInHandshake || isConnectionError(err) || errors.Is(err, context.DeadlineExceeded)
+	if mayHaveMoved && len(cluster.client.DiscoveredBrokers()) > 0 {
 		cluster.client.ForceMetadataRefresh()
 	}
 }
