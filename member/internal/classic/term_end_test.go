@@ -183,6 +183,7 @@ func TestTermEndsAtOnceIfAnotherMemberMayLead(t *testing.T) {
 		"fenced at JoinGroup":             {failing(kmsg.JoinGroup, kerr.FencedInstanceID), lease.ErrLost},
 		"evicted at SyncGroup":            {failing(kmsg.SyncGroup, kerr.UnknownMemberID), lease.ErrLost},
 		"outdated at SyncGroup":           {failing(kmsg.SyncGroup, kerr.IllegalGeneration), lease.ErrLost},
+		"evicted at a commit":             {func(p *process) { p.Rejected("m1", lease.ErrLost) }, lease.ErrLost},
 		"evicted at Check": {func(p *process) {
 			p.Reply(kmsg.Heartbeat, reply{Err: kerr.UnknownMemberID})
 			wantError(p.t, capture.Last(p.led.All()).Check(p.t.Context()), "UNKNOWN_MEMBER_ID")
@@ -237,4 +238,21 @@ func TestTermLeadIsAwaitedByStopAndBrieflyByStepDown(t *testing.T) {
 			p.wantEvents(events.Leading, 0)
 		})
 	}
+}
+
+func TestTermIgnoresLateReportsAboutItsPredecessor(t *testing.T) {
+	inProcess(t, func(t *testing.T, p *process) {
+		p.config.Protocols[0] = eager // kgo then rejoins under a new ID at once
+		p.start()
+		first := p.terms.current
+		p.Reply(kmsg.JoinGroup, reply{Err: kerr.UnknownMemberID}, reply{})
+		p.rejoin()
+		pass(sessionTimeout)
+		p.Rejected("m1", lease.ErrLost)
+		p.lose(first, lease.ErrExpired)
+		p.end(first, lease.ErrExpired) // as if two causes had raced
+		pass(heartbeat)
+		p.wantEvents(events.Resigned, 0)
+		wantEqual(t, "Leading", p.Leading(), true)
+	})
 }

@@ -83,7 +83,7 @@ func (s *soleCandidate) start() {
 func (s *soleCandidate) follow(number int64) {
 	scripted.Edit(s.Coordinator, func(_ *kmsg.JoinGroupRequest, resp *kmsg.JoinGroupResponse) { resp.LeaderID = "other" })
 	scripted.Edit(s.Coordinator, func(req *kmsg.SyncGroupRequest, resp *kmsg.SyncGroupResponse) {
-		verdict := memberbytes.Verdict{Ballot: memberbytes.Ballot{Number: number, Leader: req.MemberID}, Clean: true}
+		verdict := memberbytes.Verdict{Ballot: memberbytes.Ballot{Number: number, Leader: req.MemberID, Clean: true}}
 		resp.MemberAssignment = verdict.Encode()
 	})
 }

@@ -1,8 +1,11 @@
 package planner
 
 import (
+	"context"
 	"testing"
 	"time"
+
+	"github.com/groupkit/groupkit/assign"
 )
 
 // A partition that was withheld never reached the member that the target names.
@@ -22,6 +25,23 @@ func TestHoldReservesTheSentPlanAndNotItsTarget(t *testing.T) {
 	l.protocol = cooperative(fixed(&owners{"me": {0}, "you": {1}}))
 	l.rebalance(2, l.member("me", 0, 1), static("i", l.member("you")))
 	wantOwners(t, l.rebalance(2, l.member("me", 0), l.member("new")), owners{"me": {0}, "new": {1}})
+}
+
+func TestLeaderExpectsTheSentPlanAndNotItsTarget(t *testing.T) {
+	var previous assign.Assignment
+	l := newLeader(t, Config{OnPlan: func(_ context.Context, p Proposal) (assign.Plan, error) {
+		previous = p.Previous
+		return p.Proposed, nil
+	}})
+	l.protocol = cooperative(fixed(&owners{"me": {0, 1}}))
+	l.rebalance(2, l.member("me", 0), l.member("you", 1))
+	if sent, target := l.adopted.Matches(inT(0)), l.adopted.Matches(inT(0, 1)); !sent || target {
+		t.Errorf("got Matches = %t for the sent plan and %t for the target, want true and false", sent, target)
+	}
+	l.rebalance(2, l.member("me", 0))
+	if want := (assign.Assignment{"me": inT(0)}); !previous.Equal(want) {
+		t.Errorf("OnPlan got the previous assignment %v, want %v", previous, want)
+	}
 }
 
 func TestPauseRestoresOwnershipForANewPlan(t *testing.T) {
