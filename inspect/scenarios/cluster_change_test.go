@@ -64,6 +64,7 @@ func TestClusterChangeDuringCoordinators(t *testing.T) {
 		before  = "1, leader 1, epoch 1, agrees true"
 		offline = "-, leader -, epoch 2, agrees - COORDINATOR_NOT_AVAILABLE LEADER_NOT_AVAILABLE"
 		after   = "2, leader 2, epoch 3, agrees true"
+		resized = " " + string(inspect.CodeStateTopicResized)
 		absent  = "-, leader -, epoch -, agrees - OFFSETS_TOPIC_ABSENT"
 	)
 	changetest.Run(t, summarizeCoordinator("g"), clusterChanges{
@@ -72,7 +73,12 @@ func TestClusterChangeDuringCoordinators(t *testing.T) {
 		"goes offline":      {Before: groupOnBroker1, After: groupOffline, Want: []string{offline, before}},
 		"comes online":      {Before: groupOffline, After: groupOnBroker2, Want: []string{after, offline}},
 		"moves after a gap": {Before: groupOnBroker1, During: &groupOffline, After: groupOnBroker2, Want: []string{offline, before, after}},
-		"topic is created":  {After: groupOnBroker2, Want: []string{after, absent}},
+		"moves in a resized topic": {
+			Before: clusterState{Offsets: []int32{0, 1, 2, 0}, Modulus: 3, Epoch: 1},
+			After:  clusterState{Offsets: []int32{0, 2, 2, 0}, Modulus: 3, Epoch: 3},
+			Want:   []string{after + resized, before + resized},
+		},
+		"topic is created": {After: groupOnBroker2, Want: []string{after, absent}},
 	})
 
 	// Group "j" does not exist, so no broker lists it. It is on partition 1 too.

@@ -1,6 +1,7 @@
 package changetest
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -27,6 +28,7 @@ var Groups = []string{"f", "g", "h"}
 // ID as every offset.
 type State struct {
 	Offsets []int32            // the leaders of __consumer_offsets, nil if it does not exist
+	Modulus int32              // its partition count when the brokers started, 0 if unchanged
 	Topics  map[string][]int32 // the leaders of the other topics
 	TopicID byte               // of all topics; another value means that they were recreated
 
@@ -91,7 +93,7 @@ func (s State) coordinator(group string) int32 {
 	if s.Offsets == nil {
 		return None
 	}
-	return s.Offsets[offsetslog.Partition(group, int32(len(s.Offsets)))]
+	return s.Offsets[offsetslog.Partition(group, cmp.Or(s.Modulus, int32(len(s.Offsets))))]
 }
 
 func (s State) groupCode(node int32, group string) int16 {

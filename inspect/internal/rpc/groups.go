@@ -144,8 +144,7 @@ func (cluster *Cluster) AllGroups(ctx context.Context, metadata *kmsg.MetadataRe
 	checking, cancel := Optional(ctx)
 	defer cancel()
 	after, metadata, err := cluster.OffsetsTopicAndBrokers(checking)
-	sameLeader := func(a, b kmsg.MetadataResponseTopicPartition) bool { return a.Leader == b.Leader }
-	if err != nil || maps.EqualFunc(before.Partitions, after.Partitions, sameLeader) {
+	if err != nil || after.hasLeadersOf(before) {
 		return listing
 	}
 	again := cluster.Groups(ctx, metadata.Brokers, nil)

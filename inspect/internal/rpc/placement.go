@@ -170,18 +170,27 @@ func (cluster *Cluster) modulusOf(ctx context.Context, node int32, t *StateTopic
 		return 0, err
 	}
 	count := *t.Count
-	if len(named) > 0 && !t.explains(count, named) {
-		// Leaders may have changed, so compare with this broker's own metadata.
+	// Leaders may have changed, so compare with this broker's own metadata. They can change during that
+	// comparison too, and then no modulus matches.
+	const comparisons = 2
+	explained := t.explains(count, named)
+	for i := 0; i < comparisons && !explained; i++ {
 		resp, err := One[*kmsg.MetadataResponse](ctx, cluster, node, MetadataRequest([]string{t.Kind.Topic}))
 		if err != nil {
 			return 0, err
 		}
-		if t = stateTopicFrom(resp, t.Kind); t.Count == nil {
-			return 0, *t.Problem
+		latest := stateTopicFrom(resp, t.Kind)
+		if latest.Count == nil {
+			return 0, *latest.Problem
 		}
+		if i > 0 && latest.hasLeadersOf(t) {
+			break // the servers do not place names as Kafka does
+		}
+		t = latest
 		if named, err = cluster.coordinatorsFrom(ctx, node, t.Kind, probes); err != nil {
 			return 0, err
 		}
+		explained = len(t.matchingModuli(count, named)) > 0
 	}
 	return t.inferModulus(count, named, func() brokerConfig { return cluster.brokerConfig(ctx, node, t.Kind) }), nil
 }
@@ -189,12 +198,7 @@ func (cluster *Cluster) modulusOf(ctx context.Context, node int32, t *StateTopic
 // inferModulus returns the modulus that explains a broker's coordinator results, or count if there
 // is no evidence for another. It calls configured only if the results are inconclusive.
 func (t *StateTopic) inferModulus(count int32, named map[string]int32, configured func() brokerConfig) int32 {
-	var matching []int32
-	for modulus := int32(1); modulus <= count && len(named) > 0; modulus++ {
-		if t.explains(modulus, named) {
-			matching = append(matching, modulus)
-		}
-	}
+	matching := t.matchingModuli(count, named)
 	if slices.Equal(matching, []int32{count}) {
 		return count
 	}
@@ -220,6 +224,16 @@ func (t *StateTopic) inferModulus(count int32, named map[string]int32, configure
 		return matching[0]
 	}
 	return unknownModulus
+}
+
+// matchingModuli returns the moduli up to count that explain the results, if there are any.
+func (t *StateTopic) matchingModuli(count int32, named map[string]int32) (matching []int32) {
+	for modulus := int32(1); modulus <= count && len(named) > 0; modulus++ {
+		if t.explains(modulus, named) {
+			matching = append(matching, modulus)
+		}
+	}
+	return matching
 }
 
 // explains reports whether, with this modulus, every name maps to a partition that its coordinator

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -64,6 +65,11 @@ func (t *StateTopic) LeaderOf(partition int32) *int32 {
 		return nil
 	}
 	return wire.Known(p.Leader)
+}
+
+// hasLeadersOf reports whether no leader differs from another snapshot of the topic.
+func (t *StateTopic) hasLeadersOf(other *StateTopic) bool {
+	return maps.EqualFunc(t.Partitions, other.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) bool { return a.Leader == b.Leader })
 }
 
 // ErrConcealed means that the brokers have groups but report __consumer_offsets as absent.
