@@ -133,7 +133,9 @@ func TestLeftoversAreAcceptedInTheThirdRebalance(t *testing.T) {
 func TestStaticFollowerRebalancesOnlyIfItsRestartRequiresIt(t *testing.T) {
 	previous := groupkitMember("previous")
 	previous.InstanceID = new("i")
-	never, soon, atOnce := []time.Duration{0}, []time.Duration{0, heartbeat}, []time.Duration{0, 0}
+	never := []time.Duration{0}
+	soon := []time.Duration{0, heartbeat}
+	atOnce := []time.Duration{0, 0}
 	clientJoinsWith := func(version int16) func(*process) {
 		return func(p *process) {
 			versions := kversion.Stable()

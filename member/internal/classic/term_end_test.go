@@ -129,6 +129,18 @@ func TestTermEndsIfARebalanceHangsAlthoughHeartbeatsSucceed(t *testing.T) {
 	}
 }
 
+// The rebalance timeout restarts with each generation, so another member's crash loop ends no term.
+func TestTermOutlastsASeriesOfInterruptedRebalances(t *testing.T) {
+	inProcess(t, func(t *testing.T, p *process) {
+		p.Reply(kmsg.SyncGroup, reply{}, reply{Err: kerr.RebalanceInProgress, Delay: slow})
+		p.start()
+		pass(heartbeat / 2)
+		p.rejoin()
+		pass(2 * rebalanceTimeout)
+		p.wantFirstTerm()
+	})
+}
+
 func TestTermIsRenewedByKgosHeartbeats(t *testing.T) {
 	const sent = 3 * time.Second
 	rebalancing := reply{Err: kerr.RebalanceInProgress}

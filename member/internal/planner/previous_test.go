@@ -44,6 +44,16 @@ func TestLeaderExpectsTheSentPlanAndNotItsTarget(t *testing.T) {
 	}
 }
 
+func TestPauseWaitsForAMemberThatMissedTheSwitchToEager(t *testing.T) {
+	l := newLeader(t, Config{})
+	l.rebalance(1, l.pausable("me"))
+	l.protocol = eager(assign.Range())
+	for _, claims := range [][]int32{{0}, {0}, nil} {
+		l.rebalance(1, l.pausable("me", claims...), l.requester("ctl"))
+		l.wantPaused("ctl", claims == nil)
+	}
+}
+
 func TestPauseRestoresOwnershipForANewPlan(t *testing.T) {
 	l := newLeader(t, Config{})
 	before := l.rebalance(4, l.pausable("me", 1, 2), l.pausable("you", 0, 3))
