@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
 )
@@ -38,6 +39,8 @@ type RefusalHook struct {
 	mu      sync.Mutex
 	brokers map[int32]Refusal
 	failing map[int32]Refusal // the brokers whose last connection has failed, for any reason
+
+	produced map[int32]time.Time // by broker: its last Produce response
 }
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.
@@ -68,6 +71,31 @@ func (h *RefusalHook) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration
 		err = fmt.Errorf("cannot connect or log in to %s:%d: %w", broker.Host, broker.Port, err)
 	}
 	h.failing[broker.NodeID] = Refusal{Err: kgox.ConnectFailure(err), At: time.Now()}
+}
+
+// OnBrokerRead implements kgo.HookBrokerRead.
+func (h *RefusalHook) OnBrokerRead(broker kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
+	if err != nil || key != kmsg.Produce.Int16() {
+		return
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.produced == nil {
+		h.produced = make(map[int32]time.Time)
+	}
+	h.produced[broker.NodeID] = time.Now()
+}
+
+// explainWrite is Explain, unless the record's leader is responding to writes.
+func (h *RefusalHook) explainWrite(client *kgo.Client, r *kgo.Record, err error) error {
+	leader, _, _ := client.PartitionLeader(r.Topic, r.Partition)
+	h.mu.Lock()
+	responded := h.produced[leader]
+	h.mu.Unlock()
+	if time.Since(responded) < refusalLifetime {
+		return kgox.ExplainRefusal(err)
+	}
+	return h.Explain(err)
 }
 
 // Of returns a broker's last refusal, even if it has accepted another connection since.

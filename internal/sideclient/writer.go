@@ -100,7 +100,7 @@ func (w *Writer) Write(ctx context.Context, records ...*kgo.Record) (written int
 				err = w.writeAlone(ctx, rest[i])
 			}
 			if err != nil {
-				return written, w.refusals.Explain(err)
+				return written, err
 			}
 			written++
 		}
@@ -117,7 +117,7 @@ func (w *Writer) WriteApart(ctx context.Context, r *kgo.Record) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	return w.refusals.Explain(w.produce(ctx, apart, []*kgo.Record{r})[0])
+	return w.produce(ctx, apart, []*kgo.Record{r})[0]
 }
 
 // exceedsBatch reports whether kgo may reject the record without sending it.
@@ -174,6 +174,11 @@ func (w *Writer) produce(ctx context.Context, m mode, records []*kgo.Record) []e
 		}
 	} else {
 		errs = []error{p.ProduceSync(ctx, copies[0]).FirstErr()}
+	}
+	for i, err := range errs {
+		if err != nil {
+			errs[i] = w.refusals.explainWrite(p.Client, copies[i], err)
+		}
 	}
 	if err := cmp.Or(errs...); err != nil && !IsTooLarge(err) {
 		p.ForceMetadataRefresh() // the topic may have more partitions by now
