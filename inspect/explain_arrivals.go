@@ -236,7 +236,7 @@ func (f *groupFacts) offsetHistories(group *Group) []explain.Observation {
 	var all []explain.Observation
 	for _, row := range group.Lag.Partitions {
 		p := row.id()
-		history := &explain.OffsetHistory{Topic: p.Topic, Partition: p.Partition, LagUnknown: f.isLagUnknown(row)}
+		history := &explain.OffsetHistory{Topic: p.Topic, Partition: p.Partition, LagUnknown: isLagUnknown(row)}
 		if !isShare {
 			history.Commits, history.Ends = f.commits.all[p], f.samples.ends(p)
 		}

@@ -106,17 +106,12 @@ func isBacklogged(row PartitionLag) bool {
 }
 
 // isLagUnknown reports whether an unknown number of records may wait in a partition.
-func (f *groupFacts) isLagUnknown(row PartitionLag) bool {
+func isLagUnknown(row PartitionLag) bool {
 	switch {
 	case row.Lag != nil, row.Unsubscribed:
 		return false
 	case !row.Uncommitted, row.Start == nil, row.End == nil:
 		return true
-	case row.Member == nil, *row.Start == *row.End:
-		return false
 	}
-	// Without a commit, only a partition that has been quiet since its assignment has no backlog.
-	first, isLookedUp := f.arrivals[row.id()]
-	isQuiet := isLookedUp && first.offset < 0 && f.samples.rate(row.id()) == 0
-	return !isQuiet || f.loggedFrom.IsZero()
+	return row.Member != nil && *row.Start < *row.End
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/inspect/explain"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/offsetslog"
 )
 
@@ -66,5 +67,20 @@ func TestExplainTakesNoRepeatedCommitForProgress(t *testing.T) {
 		if got := now.Sub(since); got != want {
 			t.Errorf("with a history of %v: got a wait of %v, want %v", history, got, want)
 		}
+	}
+}
+
+// With auto.offset.reset=earliest, all of the partition's records wait, although none arrives.
+func TestExplainShowsNoZeroForUncommittedRecords(t *testing.T) {
+	f := factsOf("classic", ownerOf("a", "orders", 0, 1))
+	row := PartitionLag{Topic: "orders", Uncommitted: true, Member: new("a"), Start: new(int64), End: new(int64(68_000))}
+	f.groupWithLag().Lag.Partitions[0] = row
+	f.loggedFrom = f.began.Add(-time.Hour)
+	f.arrivals = map[rpc.PartitionID]timedOffset{row.id(): {offset: -1}}
+	f.samples.add(f.groupWithLag())
+	f.samples[0].at = f.began
+	f.mergePollsWithLog()
+	if got := f.diagnose().Progress; got != nil {
+		t.Errorf("got %q, want no figures", got)
 	}
 }

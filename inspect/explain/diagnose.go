@@ -79,6 +79,9 @@ func findings(h *history, ordinary *finding) []*finding {
 		addPace(h, ordinary)
 	}
 	sortFindings(all, ongoing)
+	if ordinary.Cause == Empty && mayAssignItself(h) {
+		ordinary.limitConfidence(Possible) // after sorting, so that it still precedes the failed checks
+	}
 	if first := all[0]; first != ordinary && len(ongoing) == 0 && first.advisesNothing() {
 		addPaceDoubts(h, first)
 	}

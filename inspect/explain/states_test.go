@@ -136,3 +136,16 @@ func TestStatesQualifyAHarmlessVerdict(t *testing.T) {
 		t.Errorf("got %+v, want a certain %s, and first the advice to check again", got, LiveReset)
 	}
 }
+
+func TestEmptyStaysFirstIfConsumersMayAssignThemselves(t *testing.T) {
+	history, _ := consumption(5, 0, fullSpeed)
+	got := Diagnose("g", []Observation{
+		{At: at(0), Source: SourceLog, Commit: &Commit{"orders", 0, 0}},
+		polled(600, "Empty"),
+		{At: at(600), Source: SourcePoll, Offsets: history},
+		{At: at(600), Source: SourcePoll, Check: &Check{Kind: CheckOffsets, Result: CheckFailed, Text: "records were deleted"}},
+	}, Limits{}).Verdicts[0]
+	if got.Cause != Empty || got.Sure != Possible {
+		t.Errorf("got %s (%s), want %s (%s)", got.Cause, got.Sure, Empty, Possible)
+	}
+}

@@ -208,3 +208,13 @@ func TestTurnsExcuseAWaitOnlyWhileTheBacklogShrinks(t *testing.T) {
 		}
 	}
 }
+
+func TestTurnsEndWhenTheOwnerHangs(t *testing.T) {
+	backlogged := func(s int64) int64 { return 100_000 + 100*s }
+	hung := observe(5, backlogged, func(s int64) int64 { return 300 * min(s, 240) })
+	quiet := observe(5, func(s int64) int64 { return s / 594 }, linear(0))
+	quiet.Waited = 6 * time.Second // its first record has just arrived
+	if got := MeasureTogether([]Partition{hung, quiet})[0]; got.State != Stalled {
+		t.Errorf("after %v without any progress: got %s, want %s", hung.Waited, got.State, Stalled)
+	}
+}

@@ -22,7 +22,7 @@ func MeasureTogether(backlogs []Partition) []Result {
 	sum := sumOf(backlogs)
 	total := Measure(sum)
 	work := drainOf(backlogs)
-	catchesUp := total.State != Behind && !sum.isLate() && work.shrinks()
+	catchesUp := total.State != Behind && advancesOnTime(backlogs, sum.Gap) && work.shrinks()
 	hasTurns := total.Handled != nil && slices.ContainsFunc(backlogs, Partition.takesTurns)
 	if !catchesUp && !hasTurns {
 		return results
@@ -49,6 +49,20 @@ func MeasureTogether(backlogs []Partition) []Result {
 		}
 	}
 	return results
+}
+
+// advancesOnTime reports whether any partition has advanced recently, given the usual gap between commits.
+// A short wait does not show that, because a record may just have arrived in a quiet partition.
+func advancesOnTime(partitions []Partition, gap time.Duration) bool {
+	return slices.ContainsFunc(partitions, func(p Partition) bool {
+		advances, _ := p.Commits.advances()
+		if len(advances) == 0 || len(p.Ends) == 0 {
+			return false
+		}
+		p.Gap = gap
+		p.Waited = p.Ends.last().At.Sub(advances.last().At)
+		return !p.isLate()
+	})
 }
 
 // isReplaying reports whether a partition repeats records after a rewind.
