@@ -81,12 +81,17 @@ func mayBeMarker(row PartitionLag) bool {
 func (f *groupFacts) unreadPast() string {
 	group := f.groupWithLag()
 	limits := ofClass(classLimit, f.logProblems)
-	if len(limits) == 0 || group == nil || !slices.ContainsFunc(group.Lag.Partitions, isBacklogged) {
+	isLimited := len(limits) > 0 || f.how.NoLog
+	if !isLimited || group == nil || !slices.ContainsFunc(group.Lag.Partitions, isBacklogged) {
 		return ""
 	}
 	from := f.began
 	remedy := ""
-	switch limits[0].Code {
+	var limit Problem
+	if len(limits) > 0 {
+		limit = limits[0]
+	}
+	switch limit.Code {
 	case CodeLogTruncated, CodeRecordUnreadable: // the latest entries were read
 		from = cmp.Or(f.commits.from, from)
 	case CodeTimeout, CodeUnreachable:

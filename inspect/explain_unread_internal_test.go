@@ -32,6 +32,11 @@ func TestExplainSaysWhatItDidNotRead(t *testing.T) {
 			*row.Committed, *row.Lag = 4, 5
 			row.written = f.period.To.Add(time.Second)
 		}, "lag 5", "(--for 2m), or grant DESCRIBE and READ"},
+		{"the log was skipped", func(f *groupFacts, row *PartitionLag) {
+			f.how.NoLog, f.logProblems = true, nil
+			*row.Committed, *row.Lag = 4, 5
+			row.written = f.period.To.Add(time.Second)
+		}, "lag 5", "observe it for longer"},
 	} {
 		f := factsOf("classic", ownerOf("a", "orders", 0, 1))
 		f.logProblems = []Problem{{Code: CodeNotAuthorized}}
@@ -54,12 +59,13 @@ func TestExplainSaysWhatItDidNotRead(t *testing.T) {
 func TestExplainTakesNoRepeatedCommitForProgress(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	for history, want := range map[time.Duration]time.Duration{
+		5 * time.Second:  21 * time.Minute, // a single commit is visible
 		20 * time.Second: 21 * time.Minute, // the record's age
 		time.Hour:        20 * time.Second, // the commits began within the history
 	} {
 		commits := newCommitHistory()
 		commits.from = now.Add(-history)
-		for ago := 20 * time.Second; ago > 0; ago -= 5 * time.Second {
+		for ago := min(history, 20*time.Second); ago > 0; ago -= 5 * time.Second {
 			commits.addLogged([]LogEntry{{Timestamp: now.Add(-ago), Commit: &offsetslog.Commit{Offset: new(int64(7))}}})
 		}
 		timer := backlogTimer{now: now, commits: commits, stallAfter: time.Minute}

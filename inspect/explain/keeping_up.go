@@ -194,5 +194,8 @@ func unknownLeftovers(h *history) []string {
 		return nil
 	}
 	entry := fmt.Sprintf("whether the group stopped consuming %s on purpose: it has lag there, but no subscriber", partitionNames(h.pace.leftovers))
+	if h.isInconclusive(CheckHistory) {
+		entry += " (READ on __consumer_offsets shows when it left)"
+	}
 	return []string{entry}
 }
