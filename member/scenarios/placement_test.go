@@ -27,7 +27,7 @@ func TestPlacementWarnsAboutSettingsWithoutEffect(t *testing.T) {
 	pinned := []member.Protocol{{Assignor: assign.Balanced{Pins: []assign.Pin{{Topic: "t", Label: "tier=gold"}}}}}
 	weights := func(context.Context, []assign.Topic) (map[string][]float64, error) { return nil, nil }
 	onPlan := func(_ context.Context, r member.Rebalance) (assign.Plan, error) { return r.Proposed, nil }
-	racks := []kgo.Opt{kgo.BalanceRacks()}
+	racks := []kgo.Opt{kgo.BalanceRacks(), kgo.Rack("krack")} // the rack of kfake's brokers
 	for i, c := range []struct {
 		hooks  member.HooksConfig
 		client []kgo.Opt
