@@ -44,10 +44,10 @@ playground: ## build the `groupctl demo --web` page as a static site
 	cp cmd/groupctl/internal/web/page/* $(PLAYGROUND)
 	cp cmd/groupctl/internal/web/wasm/*.js "$$(go env GOROOT)/lib/wasm/wasm_exec.js" $(PLAYGROUND)
 
-test: ## the root module's unit tests, then the smoke test on a real Kafka; needs only Go and Docker
+# The smoke test mostly waits for elections, so the unit tests compile meanwhile.
+test: $(BIN)/gotestsum ## the root module's unit tests, and the smoke test on a real Kafka; needs only Go and Docker
 	@rm -rf .cache/tests
-	@$(MAKE) --no-print-directory unit-root SIZE=-short
-	@$(MAKE) --no-print-directory smoke
+	@$(MAKE) --no-print-directory -j2 unit-root smoke SIZE=-short
 
 extended: $(BIN)/gotestsum ## what CI runs after `make test`: the remaining unit tests, the race detector, simulations, random programs and the other tests on a real Kafka
 	@$(MAKE) --no-print-directory unit-large
@@ -73,7 +73,7 @@ RACE := -race -cpu 1
 HEAVY := ./member/internal/buffer/... ./inspect ./inspect/scenarios ./inspect/act ./inspect/deadletters ./inspect/metrics ./cmd/groupctl/... ./docs/... ./examples/...
 
 # Fewer garbage collections make both the compiler and the tests faster.
-unit-root unit-large unit-others smoke race simulate: export GOGC ?= 400
+test unit-root unit-large unit-others smoke race simulate: export GOGC ?= 400
 
 # Debug information takes a quarter of the compiler's time. Through GOFLAGS, the tests that build examples
 # and snippets share their compiled packages with the other tests.
