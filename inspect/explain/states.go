@@ -103,8 +103,22 @@ func measureGroup(h *history) groupPace {
 
 // mayBeAbandoned reports whether a partition without a subscriber or a verdict may have been consumed recently.
 func mayBeAbandoned(h *history, s *partitionState) bool {
-	mayBeRecent := len(s.input.Commits) >= 2 || h.isInconclusive(CheckHistory)
-	return s.input.Unsubscribed && s.State != pace.Abandoned && mayBeRecent
+	if !s.input.Unsubscribed || s.State == pace.Abandoned {
+		return false
+	}
+	return len(s.input.Commits) >= 2 || h.isInconclusive(CheckHistory) || hadSubscriber(h, s.seen.Backlog.Topic)
+}
+
+// hadSubscriber reports whether a member subscribed to a topic before one of the observed rebalances.
+func hadSubscriber(h *history, topic string) bool {
+	for _, r := range h.changes {
+		for _, m := range r.before.Members {
+			if slices.Contains(m.Topics, topic) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // partitionsOf joins backlogs and offset histories. It omits backlogs that a failed check explains.

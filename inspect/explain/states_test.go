@@ -149,3 +149,18 @@ func TestEmptyStaysFirstIfConsumersMayAssignThemselves(t *testing.T) {
 		t.Errorf("got %s (%s), want %s (%s)", got.Cause, got.Sure, Empty, Possible)
 	}
 }
+
+// A quiet topic has too few commits to show that it was consumed.
+func TestStatesDoubtATopicThatLostItsSubscriber(t *testing.T) {
+	gone, other := member("a-1", 0), member("b-1")
+	other.Topics = []string{"payments"}
+	history, backlog := consumption(5, 0, fullSpeed)
+	backlog.Unsubscribed, backlog.Owner = true, nil
+	got := Diagnose("g", []Observation{
+		logged(0, 1, gone, other), logged(400, 2, other), polled(600, "Stable", other),
+		{At: at(600), Source: SourcePoll, Offsets: history}, {At: at(600), Source: SourcePoll, Backlog: backlog},
+	}, Limits{})
+	if want := "stopped consuming orders"; !strings.Contains(fmt.Sprint(got.Unknown), want) {
+		t.Errorf("got the doubts %q, want one with %q", got.Unknown, want)
+	}
+}
