@@ -78,7 +78,7 @@ test unit-root unit-large unit-others smoke race simulate: export GOGC ?= 400
 # Debug information takes a quarter of the compiler's time. Through GOFLAGS, the tests that build examples
 # and snippets share their compiled packages with the other tests.
 SHARED_BUILD := $(shell go env GOFLAGS) -tags=synctests -gcflags=github.com/groupkit/...=-dwarf=false
-lint unit-root unit-large unit-others race: export GOFLAGS := $(SHARED_BUILD)
+lint unit-root unit-large unit-others race simulate compare compare-releases compat: export GOFLAGS := $(SHARED_BUILD)
 
 # Virtual time is cheapest on one CPU.
 UNIT := -cpu 1 $(TAGS) -timeout 20m
