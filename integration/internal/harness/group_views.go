@@ -74,7 +74,9 @@ func GroupIsWatchedAndExplained(t *testing.T, c *cluster.Cluster) {
 	w := StartWatch(t, c, inspect.Watched{GroupNames: []string{group}})
 	w.Await(t, "the group has a member", func(e watch.Event) bool {
 		has := func(g watch.Group) bool { return g.Group == group && len(g.Members) == 1 }
-		return e.Snapshot != nil && slices.ContainsFunc(e.Snapshot.Groups, has) || e.Generation != nil && e.Generation.Members == 1
+		inSnapshot := e.Snapshot != nil && slices.ContainsFunc(e.Snapshot.Groups, has)
+		joinedLater := e.Generation != nil && e.Generation.Members == 1
+		return inSnapshot || joinedLater
 	})
 	StartReader(t, c, group, topic, kgo.ClientID("second"))
 	e := w.Await(t, "the second member joined", func(e watch.Event) bool {

@@ -58,7 +58,8 @@ func AwaitBrokersDown(t *testing.T, in *inspect.Inspector, down ...int32) {
 			if int(b.ID) != i+1 || b.Up == isDown || b.Host == nil || b.Port == nil || b.Rack == nil || *b.Rack != fmt.Sprintf("rack-%d", b.ID) {
 				return false, fmt.Sprintf("broker %+v", b)
 			}
-			if isDown != (b.Skew == nil) || isDown && *b.Leads != 0 || *b.Replicas == 0 || *b.Preferred == 0 {
+			leadsWhileDown := isDown && *b.Leads != 0
+			if isDown != (b.Skew == nil) || leadsWhileDown || *b.Replicas == 0 || *b.Preferred == 0 {
 				return false, fmt.Sprintf("broker %d, down: %v, leads %d, holds %d, skew %v", b.ID, isDown, *b.Leads, *b.Replicas, b.Skew)
 			}
 			led += *b.Leads
@@ -84,7 +85,8 @@ func CreatePlacedTopic(t *testing.T, c *cluster.Cluster, name string, placement 
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.TimeoutMillis = 30_000
 	topic := kmsg.NewCreateTopicsRequestTopic()
-	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, -1, -1
+	topic.Topic = name
+	topic.NumPartitions, topic.ReplicationFactor = -1, -1
 	for i, replicas := range placement {
 		assignment := kmsg.NewCreateTopicsRequestTopicReplicaAssignment()
 		assignment.Partition, assignment.Replicas = int32(i), replicas

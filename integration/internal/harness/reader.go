@@ -58,7 +58,8 @@ func (r *Reader) AwaitMembership(t *testing.T, others ...*Reader) (id string, ge
 		seen := fmt.Sprint(id, generation)
 		for _, other := range others {
 			_, its := other.Client.GroupMetadata()
-			if seen = fmt.Sprint(seen, " ", its); its != generation {
+			seen = fmt.Sprint(seen, " ", its)
+			if its != generation {
 				return false, seen
 			}
 		}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"testing"
 	"time"
 
@@ -20,22 +19,12 @@ import (
 // gracefully.
 var LongSession = kgo.SessionTimeout(30 * time.Second)
 
-// A RecordLog records what all members of a group handled, and when.
+// A RecordLog records what all members of a group handled.
 type RecordLog struct {
 	// Before, if set, is called before each record is logged. If it fails, so does the handler.
 	Before func(context.Context, *kgo.Record) error
 
 	handled capture.Counter[string] // by record value
-
-	mu    sync.Mutex
-	calls []handling
-}
-
-// A handling is one handled record.
-type handling struct {
-	by        string
-	partition int32
-	at        time.Time
 }
 
 // NewRecordLog returns an empty log.
@@ -108,20 +97,16 @@ func StartRunner(t *testing.T, c *cluster.Cluster, group, topic string, b *Recor
 		case <-time.After(2 * time.Millisecond): // work
 		case <-ctx.Done():
 		}
-		at := time.Now() // if the next check passes, the member still owned the partition at this time
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		b.Add(name, record, at)
+		b.Add(record)
 		return nil
 	})
 }
 
 // Add logs that a member has handled a record.
-func (b *RecordLog) Add(by string, record *kgo.Record, at time.Time) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.calls = append(b.calls, handling{by, record.Partition, at})
+func (b *RecordLog) Add(record *kgo.Record) {
 	b.handled.Add(string(record.Value))
 }
 

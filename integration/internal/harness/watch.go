@@ -97,7 +97,8 @@ func (w *WatchedEvents) CheckGenerations(t *testing.T, group string) {
 	t.Helper()
 	var last *watch.GenerationChange
 	for _, e := range w.All(func(e watch.Event) bool {
-		return e.Generation != nil || e.Group != nil && e.Group.To == nil || e.Sight != nil
+		deleted := e.Group != nil && e.Group.To == nil
+		return e.Generation != nil || deleted || e.Sight != nil
 	}) {
 		g := e.Generation
 		switch {
@@ -111,7 +112,7 @@ func (w *WatchedEvents) CheckGenerations(t *testing.T, group string) {
 			t.Errorf("got %+v, want a generation from the log\n%s", g, w.Last())
 			continue
 		}
-		if last != nil && (g.From == nil || *g.From != *last.To || g.Unseen == nil || *g.Unseen != *g.To-*g.From-1 || len(g.Joined)+len(g.Left) == 0 && *g.To == *last.To) {
+		if last != nil && !follows(g, last) {
 			t.Errorf("got %+v, want it to follow %+v", g, last)
 		}
 		if (g.ToLeader == nil) != (g.Members == 0) || g.NotStable.AtMost < g.NotStable.AtLeast || e.At.Before(e.After) {
@@ -119,6 +120,18 @@ func (w *WatchedEvents) CheckGenerations(t *testing.T, group string) {
 		}
 		last = g
 	}
+}
+
+// follows reports whether g starts where last ended, counts the generations in between, and changes something.
+func follows(g, last *watch.GenerationChange) bool {
+	if g.From == nil || *g.From != *last.To {
+		return false
+	}
+	if g.Unseen == nil || *g.Unseen != *g.To-*g.From-1 {
+		return false
+	}
+	membersChanged := len(g.Joined)+len(g.Left) > 0
+	return membersChanged || *g.To != *last.To
 }
 
 // Last returns the last ten events as JSON.
@@ -136,6 +149,9 @@ func LeaderChangeOf(topic string, partition int32, to *int32) func(watch.Event) 
 		if e.Leader == nil || e.Leader.Topic != topic || e.Leader.Partition != partition {
 			return false
 		}
-		return to == nil && e.Leader.To == nil || to != nil && e.Leader.To != nil && *to == *e.Leader.To
+		if to == nil {
+			return e.Leader.To == nil
+		}
+		return e.Leader.To != nil && *e.Leader.To == *to
 	}
 }

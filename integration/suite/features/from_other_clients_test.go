@@ -119,7 +119,7 @@ func startOldConsumer(t *testing.T, c *cluster.Cluster, group, topic string, b *
 	go func() {
 		done <- consume(ctx, c.Seeds(), group, topic, func(record *kgo.Record) {
 			time.Sleep(2 * time.Millisecond) // work
-			b.Add("old", record, time.Now())
+			b.Add(record)
 		})
 	}()
 	stop = sync.OnceFunc(func() {
