@@ -4,9 +4,12 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+
+	"github.com/groupkit/groupkit/integration/cluster"
 )
 
 func TestDemoBrokerLabelsFitTheirButtons(t *testing.T) {
+	cluster.Full(t)
 	// A label may wrap, but only between words.
 	const broken = `[...document.querySelectorAll('tfoot button')].filter(button => {
 		const label = document.createRange()

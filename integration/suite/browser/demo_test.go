@@ -18,7 +18,10 @@ import (
 	"github.com/groupkit/groupkit/integration/cluster"
 )
 
-func TestDemo(t *testing.T) { tour(t, open(t, startDemo(t))) }
+func TestDemo(t *testing.T) {
+	cluster.Full(t)
+	tour(t, open(t, startDemo(t)))
+}
 
 // The static site of `make playground` offers the same tour, and loads nothing from elsewhere.
 func TestDemoAsWebAssembly(t *testing.T) {
