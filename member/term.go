@@ -73,7 +73,7 @@ func leadFunc(lead func(context.Context, Term) error) leadership.LeadFunc {
 // A partition owner's token is the previous owner's plus 1, but at least the
 // time in Unix microseconds. The previous token is stored with the partition's
 // committed offset, so clocks matter only if that token is lost, for example
-// with its group. See [StaleToken] for that case.
+// with its group. A token can also repeat; see [StaleToken] for both cases.
 //
 // A leader's token in a consumer group is based on the generation in which the
 // term started. Each term starts in a new generation, so a later term has a
@@ -129,8 +129,8 @@ func (f FencingToken) String() string { return fmt.Sprintf("%s@%d by %s", f.Grou
 // calls Start again after Config.Backoff, with a token above stored. A former
 // owner gets no such token, because the coordinator rejects its commit.
 //
-// The partition's current owner has a stale token only if the previous token
-// was lost in Kafka, and came from a clock that was ahead of this member's.
+// The current owner's token is stale if Kafka lost the previous one, and that came from a
+// clock ahead of this member's. A token can also repeat after a partition has had two owners.
 //
 // stored must be below 2^62 - 1. Otherwise the error is an ordinary failure, as
 // it is if Handle returns it.
