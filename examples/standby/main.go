@@ -14,7 +14,20 @@
 //	messages.go   the formats of JoinData and Plan.Data
 //
 // counter.go and journal.go stand in for your state and your database. docs/library/stateful.md has the
-// costs and limits.
+// costs and requirements.
+//
+// # Limits
+//
+//   - Equal partition numbers of all topics share an owner and a standby, as a join needs.
+//   - A crash or a restart causes several rebalances. Until the last, members can exceed the assignor's caps and pins.
+//   - A crash during a warm-up can delay the takeover by two heartbeat intervals.
+//   - When a member exits or is lost, some partitions have one copy until their new standby is loaded.
+//   - A standby that cannot load logs a warning and retries. Health does not show it.
+//   - The leader triggers rebalances to check whether a copy's replacement has loaded. Their interval starts at WarmUp,
+//     and doubles up to 16 × WarmUp.
+//   - A member can hold standbys and replaced copies for 250 partitions of each topic. Further partitions get no
+//     standby, and the leader logs a warning.
+//   - A member that owns more than about 1,000 partitions of a topic can emit EventDataDropped, and then gets no standbys.
 package main
 
 import (
