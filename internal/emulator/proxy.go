@@ -165,6 +165,8 @@ func (c *Cluster) respond(conn call, request kmsg.Request) (kmsg.Response, error
 		return c.joinGroup(conn, request)
 	case *kmsg.SyncGroupRequest:
 		return c.syncGroup(conn, request)
+	case *kmsg.CreateTopicsRequest:
+		c.reduceReplicas(request)
 	case *kmsg.ApiVersionsRequest:
 		request.ClusterID, request.NodeID = nil, -1 // kfake rejects a node ID other than its own
 	}
@@ -192,6 +194,15 @@ func (c *Cluster) respond(conn call, request kmsg.Request) (kmsg.Response, error
 		c.correctGroupListLocked(conn.broker, response)
 	}
 	return response, nil
+}
+
+// reduceReplicas makes the replication factors that are valid for this cluster valid for kfake, which has one broker.
+func (c *Cluster) reduceReplicas(request *kmsg.CreateTopicsRequest) {
+	for i, topic := range request.Topics {
+		if int32(topic.ReplicationFactor) <= c.config.Brokers {
+			request.Topics[i].ReplicationFactor = min(topic.ReplicationFactor, 1)
+		}
+	}
 }
 
 // forward sends a request to kfake and returns its response.
