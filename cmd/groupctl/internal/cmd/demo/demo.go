@@ -119,7 +119,7 @@ func (d *demo) overview(ctx context.Context, u playground.Update) error {
 		{"group", "describe", group.Name},
 	} {
 		// A real cluster may not support or authorize a command. Its error is part of the output.
-		stdout, stderr, err := d.poll(ctx, args, stable)
+		stdout, stderr, err := d.poll(ctx, args, settled)
 		if err := errors.Join(err, ctx.Err(), d.err); err != nil {
 			return err
 		}

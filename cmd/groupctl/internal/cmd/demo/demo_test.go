@@ -38,14 +38,19 @@ func TestOverviewWaitsForAStableGroup(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer engine.Close()
-	states := []string{"PreparingRebalance", "CompletingRebalance", "Stable"}
+	outputs := []struct{ stdout, stderr string }{
+		{stdout: "PreparingRebalance\n"},
+		{stdout: "CompletingRebalance\n"},
+		{stdout: "Stable\n", stderr: "warning: the LAG omits 4 assigned partitions with records but no committed offset\n"},
+		{stdout: "Stable\n"},
+	}
 	groupctl := func(_ context.Context, _ []string, _ playground.Dialer, args ...string) (stdout, stderr string) {
 		if args[1] != "describe" {
 			return "", "not authorized\n"
 		}
-		state := states[0]
-		states = states[1:]
-		return state + "\n", ""
+		next := outputs[0]
+		outputs = outputs[1:]
+		return next.stdout, next.stderr
 	}
 	var out strings.Builder
 	d := &demo{text{out: &out}, engine, groupctl}
@@ -54,7 +59,7 @@ func TestOverviewWaitsForAStableGroup(t *testing.T) {
 	if err := d.overview(t.Context(), playground.Update{State: state}); err != nil {
 		t.Fatal(err)
 	}
-	for text, want := range map[string]int{"Rebalance": 0, "Stable": 1, "not authorized": 3} {
+	for text, want := range map[string]int{"Rebalance": 0, "warning": 0, "Stable": 1, "not authorized": 3} {
 		if got := strings.Count(out.String(), text); got != want {
 			t.Errorf("got %q %d times, want %d:\n%s", text, got, want, &out)
 		}

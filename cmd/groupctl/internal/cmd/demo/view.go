@@ -51,23 +51,27 @@ type snapshot struct {
 	warnings string
 }
 
-// inspect runs the view's command until it has rows that are accepted and no group is rebalancing.
+// inspect runs the view's command until it has rows that are accepted and its group has settled.
 func (d *demo) inspect(ctx context.Context, v view, accept func(snapshot) bool) (snapshot, error) {
-	stdout, stderr, err := d.poll(ctx, v.args, func(stdout string) bool {
+	stdout, stderr, err := d.poll(ctx, v.args, func(stdout, stderr string) bool {
 		rows := v.rows(stdout)
-		return len(rows) > 0 && stable(stdout) && accept(snapshot{rows: rows})
+		return len(rows) > 0 && settled(stdout, stderr) && accept(snapshot{rows: rows})
 	})
 	return snapshot{v.rows(stdout), stderr}, err
 }
 
-// stable reports whether a command's output shows no group in a rebalance.
-func stable(stdout string) bool { return !strings.Contains(stdout, "Rebalance") }
+// settled reports whether a command's output shows no group in a rebalance, or before its first commit.
+func settled(stdout, stderr string) bool {
+	rebalancing := strings.Contains(stdout, "Rebalance")
+	awaitsCommit := strings.Contains(stderr, "no committed offset")
+	return !rebalancing && !awaitsCommit
+}
 
 // poll runs a command until its output is accepted.
-func (d *demo) poll(ctx context.Context, args []string, accept func(stdout string) bool) (stdout, stderr string, err error) {
+func (d *demo) poll(ctx context.Context, args []string, accept func(stdout, stderr string) bool) (stdout, stderr string, err error) {
 	for deadline := time.Now().Add(patience); ; {
 		stdout, stderr = d.groupctl(ctx, d.engine.Seeds(), d.engine.Dial, args...)
-		if accept(stdout) {
+		if accept(stdout, stderr) {
 			return stdout, stderr, nil
 		}
 		if time.Now().After(deadline) {
