@@ -117,6 +117,11 @@ func TestStandbyThatStartsSlowlyIsBalancedLater(t *testing.T) {
 func TestStandbysStayPutAndFresh(t *testing.T) {
 	inGroup(t, 11, orders, func(g *testGroup) {
 		g.boot(5, "a", "b")
+		// Late joiners can replace standbys, which one rebalance checks after WarmUp.
+		g.run(time.Minute)
+		if got := g.take(); got.loads > 0 || got.rebalances > 1 {
+			g.t.Errorf("a new group had %+v, want no further loads and at most one rebalance", got)
+		}
 		g.run(settleTime)
 		if got := g.requireSettled(time.Second); got.loads+got.rebalances > 0 {
 			g.t.Errorf("an idle group had %+v, want no loads or rebalances", got)

@@ -23,7 +23,7 @@
 //   - A crash during a warm-up can delay the takeover by two heartbeat intervals.
 //   - When a member exits or is lost, some partitions have one copy until their new standby is loaded.
 //   - A standby that cannot load logs a warning and retries. Health does not show it.
-//   - The leader triggers rebalances to check whether a copy's replacement has loaded. Their interval starts at WarmUp,
+//   - A member triggers rebalances to check whether its copy's replacement has loaded. Their interval starts at WarmUp,
 //     and doubles up to 16 × WarmUp.
 //   - A member can hold standbys and replaced copies for 250 partitions of each topic. Further partitions get no
 //     standby, and the leader logs a warning.
