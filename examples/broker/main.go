@@ -35,7 +35,7 @@ func main() {
 
 func run(ctx context.Context, port int) error {
 	cluster, err := emulator.Listen(emulator.Config{
-		Brokers: 5, Topics: []string{"invoices", "orders.dead"}, OffsetsPartition: inspect.OffsetsPartition,
+		Brokers: 5, Topics: []string{"invoices", "orders.dead", "billing.replay"}, OffsetsPartition: inspect.OffsetsPartition,
 	}, port)
 	if err != nil {
 		return fmt.Errorf("%w; choose another port with -port", err)

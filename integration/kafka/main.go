@@ -20,7 +20,7 @@ import (
 	"github.com/groupkit/groupkit/internal/emulator"
 )
 
-var topics = []string{"orders", "invoices", "orders.dead"}
+var topics = []string{"orders", "invoices", "orders.dead", "billing.replay"}
 
 const partitions = 4 // as in examples/broker
 
