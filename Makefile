@@ -162,7 +162,7 @@ integration: ## the tests on a real Kafka that `make smoke` leaves out
 	-scripts/debian-packages.sh kcat=kcat
 	integration/engine.sh run -- integration/test.sh -timeout 60m -parallel 16 ./suite/features
 
-full: ## all tests at full size, with older Kafka versions, ZooKeeper, other clients and browsers (90 minutes)
+full: ## all tests at full size, with older Kafka versions, ZooKeeper, other clients and browsers (up to 2 hours)
 	scripts/debian-packages.sh chromium=chromium kcat=kcat pg_createcluster=postgresql
 	go test $(RACE) $(TAGS) -count=1 -timeout 20m $(HEAVY)
 	for plugin in $(PLUGINS); do go -C $$plugin test $(RACE) $(TAGS) -count=1 ./... || exit 1; done
