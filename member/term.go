@@ -130,7 +130,7 @@ func (f FencingToken) String() string { return fmt.Sprintf("%s@%d by %s", f.Grou
 // owner gets no such token, because the coordinator rejects its commit.
 //
 // The current owner's token is stale if Kafka lost the previous one, and that came from a
-// clock ahead of this member's. A token can also repeat after a partition has had two owners.
+// clock ahead of this member's. A token can also repeat after a partition has had two owners at once.
 //
 // stored must be below 2^62 - 1. Otherwise the error is an ordinary failure, as
 // it is if Handle returns it.

@@ -60,7 +60,7 @@ func (d *demo) inspect(ctx context.Context, v view, accept func(snapshot) bool) 
 	return snapshot{v.rows(stdout), stderr}, err
 }
 
-// settled reports whether a command's output shows no group in a rebalance, or before its first commit.
+// settled reports whether a command's output shows neither a rebalance nor a missing first commit.
 func settled(stdout, stderr string) bool {
 	rebalancing := strings.Contains(stdout, "Rebalance")
 	awaitsCommit := strings.Contains(stderr, "no committed offset")
