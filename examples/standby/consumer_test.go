@@ -119,8 +119,8 @@ func TestStandbysStayPutAndFresh(t *testing.T) {
 		g.boot(5, "a", "b")
 		// Late joiners can replace standbys, which one rebalance checks after WarmUp.
 		g.run(time.Minute)
-		if got := g.take(); got.loads > 0 || got.rebalances > 1 {
-			g.t.Errorf("a new group had %+v, want no further loads and at most one rebalance", got)
+		if got := g.take(); got.wait > time.Second || got.loads > 0 || got.rebalances > 1 {
+			g.t.Errorf("a new group had %+v, want no wait over 1s, no further loads and at most one rebalance", got)
 		}
 		g.run(settleTime)
 		if got := g.requireSettled(time.Second); got.loads+got.rebalances > 0 {
