@@ -82,8 +82,8 @@ const (
 	OutcomeHandled Outcome = "handled"
 	// OutcomeRetried: the unhandled records will be passed to the handler again,
 	// directly or through a retry topic. This is also the outcome when OnFailure
-	// returns [Skip] or [DeadLetter] for a batch, because each record is then
-	// first retried on its own.
+	// returns [Skip] or [DeadLetter] for a batch, because the member then first
+	// searches the batch by halves for the bad records.
 	OutcomeRetried Outcome = "retried"
 	// OutcomeSkipped: OnFailure returned Skip.
 	OutcomeSkipped Outcome = "skipped"

@@ -36,7 +36,7 @@ var timings = []timing{
 	{"default", 45 * time.Second, 90 * time.Second, 3 * time.Second, 5 * time.Second},
 	{"default", 45 * time.Second, 90 * time.Second, 3 * time.Second, 5 * time.Second},
 	{"short", 10 * time.Second, time.Minute, time.Second, time.Second},
-	{"failover", 6 * time.Second, time.Minute, 200 * time.Millisecond, 200 * time.Millisecond}, // as in the README
+	{"failover", 6 * time.Second, time.Minute, 200 * time.Millisecond, 200 * time.Millisecond}, // the brokers' shortest session
 }
 
 // An environment is everything that a seed of the differential simulation determines. Its times count from the

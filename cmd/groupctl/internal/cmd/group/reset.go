@@ -58,8 +58,8 @@ the members to leave, and for any transaction that commits the group's offsets t
 --live resets a running group. groupctl joins the group and pauses it for a few seconds:
 members finish their in-flight records, and then resume from the new offsets. RunPartitions
 reopens every partition, which can take longer. Every member must be a groupkit
-member.Member newer than the first release, and the group must not use KIP-848. Otherwise
-nothing changes, and the error says why.
+member.Member newer than the first release, and the group must not use KIP-848 or the eager
+sticky assignor. Otherwise nothing changes, and the error says why.
 
 --save-plan FILE saves the preview, and --plan FILE --execute later commits exactly those
 offsets. The second command fails if the group has committed since the preview, or if an
