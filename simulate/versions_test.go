@@ -18,7 +18,7 @@ import (
 // releasedCommits each have an archive in testdata/versions, because a checkout may lack the
 // history. It holds package member and the packages that it imports, without their tests. The latest
 // release comes last; the others are mixed in only by `make full`.
-var releasedCommits = []string{"153a1e2", "59eaf87", "b3276e33", "55ba338f", "be254bb6", "aacd1e87", "fc8c733c"}
+var releasedCommits = []string{"153a1e2", "59eaf87", "b3276e33", "55ba338f", "be254bb6", "aacd1e87", "fc8c733c", "64e7f8d4"}
 
 // statelessCommits are the releases without RunPartitions, warm-ups, JoinData and Plan.Data.
 var statelessCommits = releasedCommits[:2]

@@ -3310,3 +3310,8 @@ func TestAPIOf_fc8c733c(t *testing.T) {
 	tagged(t, *new(explain.Progress), "Lag", "json:\"lag\"")
 	tagged(t, *new(explain.Progress), "Age", "json:\"ageMs\"")
 }
+
+func TestAPIOf_64e7f8d4(t *testing.T) {
+	var _ func(*assign.Balanced) bool = (*assign.Balanced).HasRule
+	var _ *bool = &new(explain.OffsetHistory).LagUnknown
+}

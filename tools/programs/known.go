@@ -7,12 +7,7 @@ import (
 )
 
 // known lists the differences from the latest release. Empty it when the next release becomes the baseline.
-var known = []difference{{
-	sentence: "If such a wrapper hides or joins the error of `Each`, a failure in a longer call redelivers more records.",
-	releases: []string{"fc8c733c"},
-	programs: "style=summarized-each joins-error=true",
-	largest:  measurements{duplicates: 1200},
-}}
+var known []difference
 
 // A difference is an intended change that makes some programs worse off.
 type difference struct {
