@@ -268,3 +268,30 @@ func TestTermIgnoresLateReportsAboutItsPredecessor(t *testing.T) {
 		wantEqual(t, "Leading", p.Leading(), true)
 	})
 }
+
+func TestTermLossesInARowBackOff(t *testing.T) {
+	inProcess(t, func(t *testing.T, p *process) {
+		p.start()
+		// reject returns how long the next term takes to begin.
+		reject := func() time.Duration {
+			began := time.Now()
+			p.Rejected("m1", lease.ErrLost)
+			for !p.Leading() && time.Since(began) < time.Minute {
+				pass(10 * time.Millisecond)
+			}
+			return time.Since(began)
+		}
+		for range 2 {
+			if took := reject(); took > 10*time.Millisecond {
+				t.Errorf("the term after a single loss took %s, want no delay", took)
+			}
+			for range 10 {
+				reject()
+			}
+			if took := reject(); took < 8*time.Second || took > 13*time.Second {
+				t.Errorf("the term after repeated losses took %s, want about 10s", took)
+			}
+			pass(time.Minute)
+		}
+	})
+}
