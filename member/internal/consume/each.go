@@ -33,6 +33,13 @@ func Each(ctx context.Context, records []*kgo.Record, handle func(context.Contex
 			timing = c.timing
 		}
 	}
+	checked := func(ctx context.Context, record *kgo.Record) error {
+		err := handle(ctx, record)
+		if err == nil && state.DistrustsNil() {
+			return callstate.ErrInterrupted
+		}
+		return err
+	}
 	for i := 0; i < len(records) && err == nil; i++ {
 		if state.ShouldStop(ctx) {
 			err = callstate.ErrInterrupted
@@ -44,7 +51,7 @@ func Each(ctx context.Context, records []*kgo.Record, handle func(context.Contex
 		if timing != nil && i >= timing.Due {
 			timing.Next(time.Now(), i)
 		}
-		err = span.Handle(ctx, state, records[i], handle)
+		err = span.Handle(ctx, state, records[i], checked)
 		if err == nil {
 			pass.Step()
 		}

@@ -63,6 +63,9 @@ func (d *destination) call(b batch) error {
 		records[i] = &copies[i]
 	}
 	err := safecall.Run("the sink's write function", d.panicked, func() error { return d.function(ctx, records) })
+	if err == nil { // a canceled write may have stopped early, also before the records of other partitions
+		err = ctx.Err()
+	}
 	if ctx.Err() != nil || callstate.IsPermanent(err) {
 		d.writes.End(nil)
 	} else {

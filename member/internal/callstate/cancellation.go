@@ -1,0 +1,31 @@
+package callstate
+
+// A Cancellation is why the member canceled a call. It decides what nil from the handler means: loops often return
+// nil when they are canceled, or log their errors and continue.
+type Cancellation int32
+
+const (
+	// NotCanceled also applies if the user has canceled Run. nil finishes all records, because a job may cancel
+	// its own run after the last one.
+	NotCanceled Cancellation = iota
+	// Stalled means that Config.OnStall applies. nil finishes all records, or a slow handler would never make progress.
+	Stalled
+	// Preempted means that the drain has run out of time, or the lease has ended. nil finishes no record.
+	Preempted
+)
+
+// NoteCancellation must precede the cancellation, so that the handler cannot react earlier. The first reason stays.
+func (c *Call) NoteCancellation(reason Cancellation) {
+	c.cancellation.CompareAndSwap(int32(NotCanceled), int32(reason))
+}
+
+// Cancellation returns the first reason that was noted.
+func (c *Call) Cancellation() Cancellation { return Cancellation(c.cancellation.Load()) }
+
+// Unmarked returns the number of records that only the handler's result can finish.
+func (c *Call) Unmarked() int { return len(c.Records) - int(c.Handled.Load()) }
+
+// DistrustsNil reports whether nil from user code now stands for ErrInterrupted.
+func (c *Call) DistrustsNil() bool {
+	return c.Cancellation() == Preempted && !c.Style.RewindsWhenPreempted() && c.Unmarked() > 0
+}

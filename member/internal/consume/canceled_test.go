@@ -1,0 +1,262 @@
+package consume_test
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
+	"github.com/groupkit/groupkit/member"
+	"github.com/groupkit/groupkit/member/membertest"
+)
+
+type recordFunc = func(context.Context, *kgo.Record) error
+
+// loop returns a handler that continues after errors.
+func loop(handle recordFunc) member.Handler {
+	return func(ctx context.Context, records []*kgo.Record) error {
+		for _, r := range records {
+			_ = handle(ctx, r)
+		}
+		return nil
+	}
+}
+
+// sleeping returns a function that ignores its context.
+func sleeping(d time.Duration) recordFunc {
+	return func(context.Context, *kgo.Record) error {
+		time.Sleep(d)
+		return nil
+	}
+}
+
+// withShortLease returns a configuration for expireLease.
+func withShortLease() member.Config {
+	return configure(member.Config{Client: []kgo.Opt{kgo.SessionTimeout(20 * time.Second), kgo.HeartbeatInterval(500 * time.Millisecond)}})
+}
+
+// expireLease lets the lease of 18 s expire, but not the session.
+func (w *world) expireLease() {
+	w.Hang()
+	time.Sleep(18500 * time.Millisecond)
+	w.Recover()
+}
+
+// A logBook collects log lines.
+type logBook struct{ lines capture.Events[string] }
+
+func (l *logBook) Write(line []byte) (int, error) {
+	l.lines.Add(string(line))
+	return len(line), nil
+}
+
+func (l *logBook) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
+
+func (l *logBook) with(text string) []string {
+	return l.lines.Where(func(line string) bool { return strings.Contains(line, text) })
+}
+
+func TestCanceledCallLosesNoRecord(t *testing.T) {
+	const records = 30
+	styles := map[string]func(*world, member.Config, recordFunc) *membertest.Member{
+		"batch": func(w *world, cfg member.Config, f recordFunc) *membertest.Member { return w.Start(cfg, loop(f)) },
+		"Each": func(w *world, cfg member.Config, f recordFunc) *membertest.Member {
+			return w.run(cfg, func(*member.Member) member.Handler { return member.Each(f) })
+		},
+		"wrapped Each": func(w *world, cfg member.Config, f recordFunc) *membertest.Member {
+			cfg.MaxBatch = 1 // so that Each has no later record to stop at
+			return w.Start(cfg, wrap(member.Each(f)))
+		},
+		"ByKey": func(w *world, cfg member.Config, f recordFunc) *membertest.Member {
+			cfg.Order = member.ByKey
+			return w.Start(cfg, loop(f))
+		},
+		"Sink": func(w *world, cfg member.Config, f recordFunc) *membertest.Member {
+			return w.Start(cfg, member.Sink(member.SinkConfig{}, loop(f)))
+		},
+		"RunPartitions": func(w *world, cfg member.Config, f recordFunc) *membertest.Member {
+			return w.StartPartitions(cfg, stateless(loop(f)).open)
+		},
+	}
+	for style, start := range styles {
+		for _, cause := range []string{"shutdown", "revocation", "lease"} {
+			t.Run(style+","+cause, func(t *testing.T) {
+				inWorld(t, 0, func(t *testing.T, w *world) {
+					cfg := withShortLease()
+					if cause == "revocation" {
+						cfg.Protocols = []member.Protocol{{Assignor: assign.Range()}} // eager, so it revokes the only partition
+					}
+					cfg.OnFailure = member.DeadLetterPermanent
+					cfg.DeadLetterTopic = "dead"
+					var stored capture.Records
+					var hung atomic.Bool
+					store := func(ctx context.Context, r *kgo.Record) error {
+						if r.Offset == 10 && !hung.Swap(true) {
+							<-ctx.Done()
+						}
+						if ctx.Err() == nil {
+							stored.Add(r)
+						}
+						return nil
+					}
+					w.fill(records, 0)
+					first := start(w, cfg, store)
+					time.Sleep(5 * time.Second)
+					switch cause {
+					case "shutdown":
+						if err := first.Stop(); err != nil && style != "RunPartitions" {
+							t.Errorf("got %v from the run, want nil", err)
+						}
+						start(w, cfg, store)
+					case "revocation":
+						start(w, cfg, store)
+					case "lease":
+						w.expireLease()
+					}
+					time.Sleep(time.Minute)
+
+					w.want(records)
+					if got := stored.Distinct(); got != records {
+						t.Errorf("got %d stored records, want %d", got, records)
+					}
+					if got := stored.Count(0, 9); style == "Each" && got != 1 {
+						t.Errorf("the record before the cancellation was stored %d times, want once", got)
+					}
+					if failures := eventsOf(first, member.EventHandlerFailed); len(failures) > 0 {
+						t.Errorf("got the failures %v, want none", failures)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestCanceledCallKeepsItsProgress(t *testing.T) {
+	for _, marked := range []int{0, 4, 10} {
+		inWorld(t, 10, func(t *testing.T, w *world) {
+			var log logBook
+			cfg := configure(member.Config{BatchWait: time.Second})
+			cfg.Logger = log.logger()
+			m := w.Start(cfg, func(ctx context.Context, _ []*kgo.Record) error {
+				<-ctx.Done()
+				member.Progress(ctx, marked)
+				return nil
+			})
+			w.want(0)
+			if err := m.Stop(); err != nil {
+				t.Errorf("got %v from the run, want nil", err)
+			}
+			w.want(int64(marked))
+			if got := len(m.Handled()); got != marked {
+				t.Errorf("membertest reports %d handled records, want %d", got, marked)
+			}
+			if got := log.with("Each or MaxBatch"); len(got) != 1 || !strings.Contains(got[0], "records=10") {
+				t.Errorf("got the warnings %q, want one with the size of the call", got)
+			}
+		})
+	}
+}
+
+func TestCanceledCallIsInterruptedForMonitors(t *testing.T) {
+	hang := func(ctx context.Context, _ *kgo.Record) error {
+		<-ctx.Done()
+		return nil
+	}
+	for _, handle := range []member.Handler{loop(hang), member.Each(hang)} {
+		inWorld(t, 1, func(t *testing.T, w *world) {
+			var calls capture.Events[member.HandlerCall]
+			monitor := func(ctx context.Context, _ []*kgo.Record) (context.Context, func(member.HandlerCall)) {
+				return ctx, calls.Add
+			}
+			m := w.Start(configure(member.Config{Monitors: []member.Monitor{monitor}}), handle)
+			w.want(0)
+			_ = m.Stop()
+			if got := calls.All(); len(got) != 1 || got[0].Outcome != member.OutcomeInterrupted || got[0].Handled != 0 {
+				t.Errorf("got the calls %+v, want one that is interrupted and has handled nothing", got)
+			}
+		})
+	}
+}
+
+// The whole backlog takes 200 s, and the lease expires about every 25 s.
+func TestCanceledCallsShrinkWhileTheLeaseKeepsExpiring(t *testing.T) {
+	inWorld(t, 200, func(t *testing.T, w *world) {
+		m := w.Start(withShortLease(), loop(sleeping(time.Second)))
+		for range 30 {
+			time.Sleep(6 * time.Second)
+			w.expireLease()
+		}
+		if got := len(eventsOf(m, member.EventFenced)); got < 25 {
+			t.Errorf("the lease expired %d times, want about 30", got)
+		}
+		if got := w.Committed("g", "in")[0]; got < 50 {
+			t.Errorf("got the commit %d, want at least 50", got)
+		}
+	})
+}
+
+func TestCanceledRunCommitsNilAndWarnsOnce(t *testing.T) {
+	inWorld(t, 0, func(t *testing.T, w *world) {
+		var log logBook
+		cfg := configure(member.Config{BatchWait: time.Second, DrainTimeout: 4 * time.Second})
+		cfg.Logger = log.logger()
+		job := w.StartFunc(cfg, func(ctx context.Context, m *member.Member) error {
+			for range 2 {
+				w.fill(10, 0)
+				ctx, cancel := context.WithCancel(ctx)
+				err := m.Run(ctx, func(context.Context, []*kgo.Record) error {
+					cancel()
+					time.Sleep(5 * time.Second) // outlasts the drain
+					return nil
+				})
+				if err != nil {
+					t.Errorf("got %v from the run, want nil", err)
+				}
+			}
+			return m.Close(ctx)
+		})
+		_ = job.Wait()
+		w.want(20)
+		if got := log.with("ctx.Err()"); len(got) != 1 {
+			t.Errorf("got the warnings %q, want one", got)
+		}
+	})
+}
+
+func TestCanceledStallCommitsNil(t *testing.T) {
+	for name, c := range map[string]struct {
+		cfg      member.Config
+		takes    time.Duration
+		warnings int
+	}{
+		"StallLeave":        {member.Config{OnStall: member.StallLeave, BatchWait: time.Second}, 2 * time.Second, 1},
+		"StallRelease":      {member.Config{OnStall: member.StallRelease, BatchWait: time.Second}, 2 * time.Second, 1},
+		"StallLeave, ByKey": {member.Config{OnStall: member.StallLeave, Order: member.ByKey}, 4 * time.Second, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, 2, func(t *testing.T, w *world) {
+				var log logBook
+				cfg := configure(c.cfg)
+				cfg.StallTimeout = 2 * time.Second
+				cfg.Logger = log.logger()
+				cfg.OnEvent = func(e member.Event) {
+					if e.Kind == member.EventStalled {
+						time.Sleep(10 * time.Millisecond) // so that the drain overtakes the watchdog
+					}
+				}
+				w.Start(cfg, loop(sleeping(c.takes)))
+				time.Sleep(10 * time.Second)
+				w.want(2)
+				if got := log.with("ctx.Err()"); len(got) != c.warnings {
+					t.Errorf("got the warnings %q, want %d", got, c.warnings)
+				}
+			})
+		})
+	}
+}
