@@ -19,76 +19,22 @@ type racks struct {
 // partition local; otherwise only the leader does. A co-partitioned unit uses the racks of its
 // first topic.
 func newRacks(p *problem, followers bool) *racks {
-	numbers := make(map[string]int32)
-	r := &racks{}
-	for _, member := range p.ix.members {
-		if _, known := numbers[member.Rack]; !known && member.Rack != "" {
-			numbers[member.Rack] = int32(len(numbers))
-		}
-	}
-	r.count = len(numbers)
-	units, any := 0, false
-	for i := range p.lanes {
-		units += int(p.lanes[i].size)
-		any = any || len(p.ix.topics[p.lanes[i].topics[0]].Racks) > 0
-	}
-	if r.count == 0 || !any {
+	hasRacks := func(l lane) bool { return len(p.ix.topics[l.topics[0]].Racks) > 0 }
+	if !slices.ContainsFunc(p.lanes, hasRacks) {
 		return nil
 	}
-	r.ofMember = make([]int32, len(p.ix.members))
+	table := newRackTable()
+	r := &racks{ofMember: make([]int32, len(p.ix.members))}
 	for m, member := range p.ix.members {
-		r.ofMember[m] = unassigned
-		if n, known := numbers[member.Rack]; known {
-			r.ofMember[m] = n
-		}
+		r.ofMember[m] = table.addRack(member.Rack)
 	}
-	r.sets = [][]int32{nil}
-	bySet := map[string]int32{"": 0}
-	byRack := make(map[string]int32) // a shortcut for the common case of one replica that counts
-	all := make([]int32, units)
-	var set []int32
-	var key []byte
-	for i := range p.lanes {
-		r.set = append(r.set, all[:p.lanes[i].size])
-		all = all[p.lanes[i].size:]
-		for u, replicas := range p.ix.topics[p.lanes[i].topics[0]].Racks {
-			if u >= len(r.set[i]) {
-				break
-			}
-			if !followers {
-				replicas = replicas[:min(1, len(replicas))]
-			}
-			if len(replicas) == 1 {
-				if n, known := byRack[replicas[0]]; known {
-					r.set[i][u] = n
-					continue
-				}
-			}
-			set = set[:0]
-			for _, rack := range replicas {
-				if n, known := numbers[rack]; known {
-					set = append(set, n)
-				}
-			}
-			slices.Sort(set)
-			set = slices.Compact(set)
-			key = key[:0]
-			for _, n := range set {
-				key = binary.LittleEndian.AppendUint32(key, uint32(n))
-			}
-			n, known := bySet[string(key)]
-			if !known {
-				n = int32(len(r.sets))
-				bySet[string(key)] = n
-				r.sets = append(r.sets, slices.Clone(set))
-			}
-			r.set[i][u] = n
-			if len(replicas) == 1 {
-				byRack[replicas[0]] = n
-			}
-		}
+	r.count = len(table.racks)
+	if r.count == 0 {
+		return nil
 	}
-	if len(r.sets) == 1 {
+	r.set = table.setsOfUnits(p, followers)
+	r.sets = table.sets
+	if len(r.sets) == 1 { // only the empty set
 		return nil
 	}
 	r.local = make([]bool, len(r.sets)*r.count)
@@ -104,4 +50,95 @@ func newRacks(p *problem, followers bool) *racks {
 func (r *racks) isLocal(set, member int32) bool {
 	rack := r.ofMember[member]
 	return rack != unassigned && r.local[int(set)*r.count+int(rack)]
+}
+
+// A rackTable numbers the members' racks and the sets of those racks. A cluster has many partitions but few
+// distinct sets, so the solvers can treat all units of a set alike.
+type rackTable struct {
+	racks map[string]int32 // name → rack
+	sets  [][]int32        // as in racks
+	byKey map[string]int32 // encoded racks → set
+	// bySoleRack is a shortcut for the common case, in which only the leader's rack counts.
+	bySoleRack map[string]int32
+
+	// Buffers, so that finding a known set allocates nothing.
+	set []int32
+	key []byte
+}
+
+func newRackTable() *rackTable {
+	return &rackTable{
+		racks:      make(map[string]int32),
+		sets:       [][]int32{nil},
+		byKey:      map[string]int32{"": 0},
+		bySoleRack: make(map[string]int32),
+	}
+}
+
+// addRack returns the number of a member's rack, or unassigned if it has none.
+func (t *rackTable) addRack(name string) int32 {
+	if name == "" {
+		return unassigned
+	}
+	rack, known := t.racks[name]
+	if !known {
+		rack = int32(len(t.racks))
+		t.racks[name] = rack
+	}
+	return rack
+}
+
+// setsOfUnits returns the set of each unit, by lane. A unit without rack information has the empty set.
+func (t *rackTable) setsOfUnits(p *problem, followers bool) [][]int32 {
+	units := 0
+	for i := range p.lanes {
+		units += int(p.lanes[i].size)
+	}
+	free := make([]int32, units) // one allocation for all lanes
+	byLane := make([][]int32, len(p.lanes))
+	for i := range p.lanes {
+		sets := free[:p.lanes[i].size]
+		free = free[len(sets):]
+		partitions := p.ix.topics[p.lanes[i].topics[0]].Racks
+		for u := range min(len(sets), len(partitions)) {
+			replicas := partitions[u]
+			if !followers && len(replicas) > 1 {
+				replicas = replicas[:1] // the leader
+			}
+			sets[u] = t.setOf(replicas)
+		}
+		byLane[i] = sets
+	}
+	return byLane
+}
+
+// setOf returns the set of the named racks. It omits racks without members, which make no unit local.
+func (t *rackTable) setOf(names []string) int32 {
+	if len(names) == 1 {
+		if set, known := t.bySoleRack[names[0]]; known {
+			return set
+		}
+	}
+	t.set = t.set[:0]
+	for _, name := range names {
+		if rack, known := t.racks[name]; known {
+			t.set = append(t.set, rack)
+		}
+	}
+	slices.Sort(t.set)
+	t.set = slices.Compact(t.set)
+	t.key = t.key[:0]
+	for _, rack := range t.set {
+		t.key = binary.LittleEndian.AppendUint32(t.key, uint32(rack))
+	}
+	set, known := t.byKey[string(t.key)]
+	if !known {
+		set = int32(len(t.sets))
+		t.byKey[string(t.key)] = set
+		t.sets = append(t.sets, slices.Clone(t.set))
+	}
+	if len(names) == 1 {
+		t.bySoleRack[names[0]] = set
+	}
+	return set
 }

@@ -164,9 +164,18 @@ func (s *weightSolver) packer(members, at []int32) func(load float64) bool {
 type receivers struct {
 	s     *weightSolver
 	heaps []*receiverHeap // one per capacity; nil if subscriptions differ
-	used  *receiverHeap   // the heap of the member that take returned last
-	place int             // that member's index in the heap
+	taken heapEntry       // the member that take returned last, if it came from a heap
 }
+
+// A heapEntry is the position of a member in a heap. The zero value is no member.
+type heapEntry struct {
+	heap  *receiverHeap
+	index int
+}
+
+func (e heapEntry) exists() bool { return e.heap != nil }
+
+func (e heapEntry) member() int32 { return e.heap.members[e.index] }
 
 // heapCandidates is the number of consecutive heap entries that take considers.
 const heapCandidates = 16
@@ -210,67 +219,93 @@ func (s *weightSolver) lighter(a, b int32, w float64) bool {
 // take selects the member for a unit. The caller must assign the unit before the next call.
 func (r *receivers) take(rank int32) int32 {
 	s := r.s
-	if r.heaps == nil {
-		kind := s.kind(rank)
-		return s.choose(rank, s.p.kinds[kind].eligible)
+	if r.taken.exists() { // the previous unit has increased its load
+		r.taken.heap.down(r.taken.index)
 	}
-	// The previous unit increased one member's load, so restore that heap.
-	if r.used != nil {
-		r.used.down(r.place)
-		r.used = nil
+	if lightest := r.lightestAtTop(rank); lightest.exists() {
+		r.taken = r.lowerPenalty(rank, lightest)
+	} else {
+		r.taken = r.lightestOfAll(rank)
 	}
-	best := int32(none)
+	if r.taken.exists() {
+		return r.taken.member()
+	}
+	// There are no heaps, or some cap must be exceeded and the full members have left them.
+	return s.choose(rank, s.p.kinds[s.kind(rank)].eligible)
+}
+
+// lightestAtTop returns the best receiver among each heap's first member with room. That is its root, unless
+// a cap is in the way.
+func (r *receivers) lightestAtTop(rank int32) (best heapEntry) {
+	s := r.s
 	for _, h := range r.heaps {
-		// Members at their partition cap can never receive another unit.
-		for s.maxWeight != nil && len(h.members) > 0 && s.count[h.members[0]] >= s.p.caps.partitions[h.members[0]] {
-			last := len(h.members) - 1
-			h.members[0] = h.members[last]
-			h.members = h.members[:last]
-			h.down(0)
+		if s.maxWeight != nil { // the group has caps
+			h.dropFull()
 		}
 		for i, m := range h.members[:min(len(h.members), heapCandidates)] {
 			if !s.fits(rank, m) {
 				continue
 			}
-			if best == none || s.lighter(m, best, s.weight[rank]) {
-				best = m
-				r.used = h
-				r.place = i
+			if !best.exists() || s.lighter(m, best.member(), s.weight[rank]) {
+				best = heapEntry{h, i}
 			}
 			break
 		}
 	}
-	if best == none {
-		for _, h := range r.heaps {
-			for i, m := range h.members {
-				if s.fits(rank, m) && (best == none || s.lighter(m, best, s.weight[rank])) {
-					best = m
-					r.used = h
-					r.place = i
-				}
+	return best
+}
+
+// lightestOfAll returns the best receiver with room, in linear time.
+func (r *receivers) lightestOfAll(rank int32) (best heapEntry) {
+	s := r.s
+	for _, h := range r.heaps {
+		for i, m := range h.members {
+			if !s.fits(rank, m) {
+				continue
+			}
+			if !best.exists() || s.lighter(m, best.member(), s.weight[rank]) {
+				best = heapEntry{h, i}
 			}
 		}
-		if best != none {
-			return best
-		}
-		// Some cap must be exceeded. Scan all members, because full ones have left the heaps.
-		return s.choose(rank, s.p.kinds[s.kind(rank)].eligible)
 	}
-	if penalty := s.penalty(rank, best); penalty > 0 && s.weight[rank] <= s.evenShare*s.capacity[best]/3 {
-		members, limit := r.used.members, s.evenShare
-		near := min(s.evenShare, s.load(best, 3*s.weight[rank]))
-		for _, start := range [...]int{0, int(rank) % len(members), int(rank*7) % len(members)} {
-			for i := start; i < min(len(members), start+heapCandidates) && penalty > 0; i++ {
-				m := members[i]
-				if s.load(m, s.weight[rank]) <= limit && s.fits(rank, m) {
-					if f := s.penalty(rank, m); f < penalty {
-						best = m
-						r.place = i
-						penalty = f
-					}
-				}
+	return best
+}
+
+// lowerPenalty returns a member of lightest's heap that suits the unit's topic or rack better, or else lightest.
+// Only a small unit has that freedom; see receivers.
+func (r *receivers) lowerPenalty(rank int32, lightest heapEntry) heapEntry {
+	s := r.s
+	weight := s.weight[rank]
+	lowest := s.penalty(rank, lightest.member())
+	isSmall := weight <= s.evenShare*s.capacity[lightest.member()]/3
+	if lowest == 0 || !isSmall {
+		return lightest
+	}
+	// A full scan per unit would be quadratic, so sample the top of the heap, and two places that vary by unit.
+	// Members there can have any load, so they may be at most two such units ahead of the lightest.
+	members := lightest.heap.members
+	similarLoad := min(s.evenShare, s.load(lightest.member(), 3*weight))
+	samples := [...]struct {
+		start   int
+		maxLoad float64
+	}{
+		{0, s.evenShare},
+		{int(rank) % len(members), similarLoad},
+		{int(rank*7) % len(members), similarLoad},
+	}
+	best := lightest
+	for _, sample := range samples {
+		end := min(len(members), sample.start+heapCandidates)
+		for i := sample.start; i < end && lowest > 0; i++ {
+			m := members[i]
+			hasRoom := s.load(m, weight) <= sample.maxLoad && s.fits(rank, m)
+			if !hasRoom {
+				continue
 			}
-			limit = near // beyond the top of the heap, accept only members with a similar load
+			if penalty := s.penalty(rank, m); penalty < lowest {
+				best.index = i
+				lowest = penalty
+			}
 		}
 	}
 	return best
@@ -322,6 +357,20 @@ func (s *weightSolver) penalty(rank, m int32) (penalty int) {
 type receiverHeap struct {
 	s       *weightSolver
 	members []int32
+}
+
+// dropFull removes the root while it is at its partition cap, because it can never receive another unit.
+func (h *receiverHeap) dropFull() {
+	for len(h.members) > 0 {
+		root := h.members[0]
+		if h.s.count[root] < h.s.p.caps.partitions[root] {
+			return
+		}
+		last := len(h.members) - 1
+		h.members[0] = h.members[last]
+		h.members = h.members[:last]
+		h.down(0)
+	}
 }
 
 func (h *receiverHeap) less(a, b int32) bool {
