@@ -137,57 +137,19 @@ func (r *Rebalance) delayForWarmUps(target assign.Plan) assign.Plan {
 	w.prepare = make(map[string][]memberbytes.Partitions)
 	w.keeping = make(map[string]bool)
 	delayed := make(map[kgox.TopicPartition]string)
-	for next, timeout := range w.able {
-		byOwner := make(map[string]memberbytes.Partitions)
-		// A refused partition moves at once, and takes equal numbers along to keep topics co-partitioned.
-		followsRefused := func(owner string, p int32) bool {
-			return slices.ContainsFunc(index[owner].Refused, func(refused assign.TopicPartitions) bool {
-				return slices.Contains(refused.Partitions, p) && groupmeta.Contains(target.Assignment[next], refused.Topic, p)
-			})
-		}
-		for _, list := range target.Assignment[next] {
-			for _, p := range list.Partitions {
-				owner := owners[list.Topic][p]
-				if owner == "" || owner == next || r.restored[owner] || !canOwn(index[owner], kgox.TP(list.Topic, p)) {
-					continue // nobody is consuming it, so waiting would gain nothing
-				}
-				if followsRefused(owner, p) {
-					continue
-				}
-				if byOwner[owner] == nil {
-					byOwner[owner] = make(memberbytes.Partitions)
-				}
-				byOwner[owner][list.Topic] = append(byOwner[owner][list.Topic], p)
-			}
-		}
+	for next := range w.able {
+		byOwner := r.takenFromConsumers(next, target.Assignment[next], owners, index)
 		for _, owner := range slices.Sorted(maps.Keys(byOwner)) {
-			waits := w.waiting(byOwner[owner], owner, next)
-			for topic, numbers := range byOwner[owner] { // a warm-up that has begun continues during the move
-				byOwner[owner][topic] = slices.DeleteFunc(numbers, func(p int32) bool { return !waits[p] && w.reports[kgox.TP(topic, p)].member != next })
-			}
-			maps.DeleteFunc(byOwner[owner], func(_ string, numbers []int32) bool { return len(numbers) == 0 })
-			if len(byOwner[owner]) == 0 {
+			move := w.newMove(owner, next, byOwner[owner])
+			if len(move.partitions) == 0 {
 				continue
 			}
-			batches := append(w.prepare[next], byOwner[owner])
+			batches := append(w.prepare[next], move.partitions)
 			if !groupmeta.Fits(memberbytes.AssignmentNote{Data: target.Data[next], WarmUp: batches, Moving: true}) {
-				continue // these move without a warm-up
+				continue // the next owner cannot be told, so these move without a warm-up
 			}
 			w.prepare[next] = batches
-			for topic, numbers := range byOwner[owner] {
-				for _, p := range numbers {
-					if slices.Contains(w.ready[kgox.TP(topic, p)], next) {
-						w.released = true
-					} else if waits[p] {
-						delayed[kgox.TP(topic, p)] = owner
-						w.keeping[owner] = true
-						expiresSooner := 0 < timeout && timeout < w.timeout
-						if w.timeout == 0 || expiresSooner {
-							w.timeout = timeout
-						}
-					}
-				}
-			}
+			w.releaseOrDelay(move, delayed)
 		}
 	}
 	if len(delayed) > 0 {
@@ -196,16 +158,93 @@ func (r *Rebalance) delayForWarmUps(target assign.Plan) assign.Plan {
 	return target
 }
 
-// waiting returns the partition numbers of a move that wait for a warm-up: those that the owner has started, or
-// all if the next owner is failing. Equal numbers share the result, which keeps topics co-partitioned.
-func (w *warmUps) waiting(move memberbytes.Partitions, owner, next string) map[int32]bool {
-	waits := make(map[int32]bool)
-	for topic, numbers := range move {
-		for _, p := range numbers {
-			waits[p] = waits[p] || w.failing[next] || !slices.Contains(w.unstarted[kgox.TP(topic, p)], owner)
+// takenFromConsumers returns, by owner, the partitions in next's target that another member can keep consuming
+// during a warm-up. For any other partition, waiting would gain nothing.
+func (r *Rebalance) takenFromConsumers(
+	next string, target []assign.TopicPartitions, owners map[string]map[int32]string, members map[string]*assign.Member,
+) map[string]memberbytes.Partitions {
+	// A refused partition moves at once, and takes equal numbers along to keep topics co-partitioned.
+	followsRefused := func(owner string, p int32) bool {
+		return slices.ContainsFunc(members[owner].Refused, func(refused assign.TopicPartitions) bool {
+			return slices.Contains(refused.Partitions, p) && groupmeta.Contains(target, refused.Topic, p)
+		})
+	}
+	byOwner := make(map[string]memberbytes.Partitions)
+	for _, list := range target {
+		for _, p := range list.Partitions {
+			owner := owners[list.Topic][p]
+			if owner == "" || owner == next {
+				continue
+			}
+			isConsumed := !r.restored[owner] && canOwn(members[owner], kgox.TP(list.Topic, p))
+			if !isConsumed || followsRefused(owner, p) {
+				continue
+			}
+			if byOwner[owner] == nil {
+				byOwner[owner] = make(memberbytes.Partitions)
+			}
+			byOwner[owner][list.Topic] = append(byOwner[owner][list.Topic], p)
 		}
 	}
-	return waits
+	return byOwner
+}
+
+// A warmMove is the partitions that one member prepares to take from another.
+type warmMove struct {
+	owner, next string
+	partitions  memberbytes.Partitions
+	// waits has the partition numbers that stay until next is ready. Equal numbers of different topics wait
+	// together, which keeps topics co-partitioned.
+	waits map[int32]bool
+}
+
+// newMove selects the partitions to prepare among those that next takes from owner. A partition that the owner
+// has not started loses nothing by moving at once, unless next is failing.
+func (w *warmUps) newMove(owner, next string, taken memberbytes.Partitions) warmMove {
+	move := warmMove{owner: owner, next: next, partitions: make(memberbytes.Partitions), waits: make(map[int32]bool)}
+	for topic, numbers := range taken {
+		for _, p := range numbers {
+			isStarted := !slices.Contains(w.unstarted[kgox.TP(topic, p)], owner)
+			if isStarted || w.failing[next] {
+				move.waits[p] = true
+			}
+		}
+	}
+	for topic, numbers := range taken {
+		for _, p := range numbers {
+			isWarming := w.reports[kgox.TP(topic, p)].member == next // it continues during the move
+			if move.waits[p] || isWarming {
+				move.partitions[topic] = append(move.partitions[topic], p)
+			}
+		}
+	}
+	return move
+}
+
+// releaseOrDelay lets the partitions move for which the next owner is ready. It adds those that have to wait
+// to delayed, with their current owner.
+func (w *warmUps) releaseOrDelay(move warmMove, delayed map[kgox.TopicPartition]string) {
+	for topic, numbers := range move.partitions {
+		for _, p := range numbers {
+			tp := kgox.TP(topic, p)
+			switch {
+			case slices.Contains(w.ready[tp], move.next):
+				w.released = true
+			case move.waits[p]:
+				delayed[tp] = move.owner
+				w.keeping[move.owner] = true
+				w.limitTimeout(w.able[move.next])
+			}
+		}
+	}
+}
+
+// limitTimeout keeps the shortest timeout. 0 means none.
+func (w *warmUps) limitTimeout(timeout time.Duration) {
+	expiresSooner := 0 < timeout && timeout < w.timeout
+	if w.timeout == 0 || expiresSooner {
+		w.timeout = timeout
+	}
 }
 
 // finishedDiverted reports whether a diverted partition has reached the member that prepared it, so that

@@ -256,7 +256,7 @@ func TestAnUnstartedPartitionWaitsForItsStartedTwinAndOnlyItsOwnerCounts(t *test
 	var w warmUps
 	w.add(&assign.Member{ID: "owner"}, memberbytes.JoinNote{Warms: true, Unstarted: memberbytes.Partitions{"t": {0, 1}, "u": {0}}})
 	w.add(&assign.Member{ID: "other"}, memberbytes.JoinNote{Warms: true, Unstarted: memberbytes.Partitions{"t": {2}}})
-	if got := w.waiting(memberbytes.Partitions{"t": {0, 1, 2}, "u": {0, 1}}, "owner", "next"); got[0] || !got[1] || !got[2] {
+	if got := w.newMove("owner", "next", memberbytes.Partitions{"t": {0, 1, 2}, "u": {0, 1}}).waits; got[0] || !got[1] || !got[2] {
 		t.Errorf("got the waiting partitions %v, want 1 and 2", got)
 	}
 }
