@@ -73,14 +73,23 @@ func (p *Policy) followLag(part *partition) {
 func (p *Policy) growthRate(part *partition) float64 {
 	g := part.growth
 	rate := part.rate.Value()
-	if g.windows < growthWindows || g.lag-g.from < rate*p.usualLag+3*math.Sqrt(rate*(g.at-g.since)) {
+	grown := g.lag - g.from
+	seconds := g.at - g.since
+	// The timing of commits explains the usual lag. Random arrivals explain three standard deviations, and that
+	// of a Poisson count is the root of its mean.
+	byChance := rate*p.usualLag + 3*math.Sqrt(rate*seconds)
+	if g.windows < growthWindows || grown < byChance {
 		return 0
 	}
-	return (g.lag - g.from) / (g.at - g.since)
+	return grown / seconds
 }
 
 // raiseWeightsForLag raises the weights of a member's partitions whose lag grows, until they explain that growth.
 // For example, costs assume full batches, but a hot partition may wait for its neighbors' small ones.
+//
+// A saturated member does as much work as its capacity, and the rest of its demand becomes lag. The weight that
+// the measurements miss is therefore capacity + growth × cost − measured weight. The growing partitions share it
+// in proportion to their weights.
 func (p *Policy) raiseWeightsForLag(l *loads, m *memberLoad, owned []assign.TopicPartitions, costs map[string][]float64) {
 	var growing []*demand
 	var weight float64

@@ -73,12 +73,13 @@ type memberLoad struct {
 	limit              memberbytes.Limit
 	reports            bool
 
-	utilization, err float64
-	latest           float64 // the utilization by the rates of the last reading alone
-	backlog          float64 // seconds of work
-	waiting          float64 // the part of the backlog that more capacity would clear
-	drifts           bool    // its costs are changing
-	unhealthy        bool    // most of its partitions fail or are stuck
+	utilization float64
+	stdErr      float64 // of utilization
+	latest      float64 // the utilization by the rates of the last reading alone
+	backlog     float64 // seconds of work
+	waiting     float64 // the part of the backlog that more capacity would clear
+	drifts      bool    // its costs are changing
+	unhealthy   bool    // most of its partitions fail or are stuck
 }
 
 // measure returns the loads of g, whose members own the given partitions.
@@ -95,6 +96,7 @@ func (p *Policy) measure(g assign.Group, owned assign.Assignment) *loads {
 
 	costs, neutral := s.costs(known)
 	l.cold = typicalCold(known)
+	var burstyUtilization float64
 	for i, t := range g.Topics {
 		l.watched = l.watched || p.traffic[t.Name].watched()
 		demands := make([]demand, max(t.Partitions, 0))
@@ -104,6 +106,7 @@ func (p *Policy) measure(g assign.Group, owned assign.Assignment) *loads {
 			cost := costs[i][n]
 			rate := rates[n]
 			d := newDemand(part.report, rate, variances[n], cost, s.mostServed(part.report, largest))
+			// Lag × cost is seconds of work. The backlog of a burst gets no room, because the average rate covers it.
 			unusualLag := max(part.lag()-rate*p.usualLag, 0)
 			d.catchUp = persistence * min(unusualLag*cost/catchUpTime, maxCatchUp*d.weight)
 			d.cold = part.cold
@@ -115,14 +118,14 @@ func (p *Policy) measure(g assign.Group, owned assign.Assignment) *loads {
 		fillUnknown(demands, known[i])
 		for _, d := range demands {
 			l.mean += d.weight / l.total
-			l.bursty += (1 - persistence) * d.weight / l.total
+			burstyUtilization += (1 - persistence) * d.weight / l.total
 		}
 		l.topics[t.Name] = demands
 	}
 	if neutral == 0 {
 		return l
 	}
-	l.bursty /= cmp.Or(l.mean, 1)
+	l.bursty = burstyUtilization / cmp.Or(l.mean, 1)
 	byName := make(map[string][]float64, len(g.Topics))
 	for i, t := range g.Topics {
 		byName[t.Name] = costs[i]
@@ -149,7 +152,8 @@ func (s *speeds) mostServed(r report, largest float64) float64 {
 // newDemand returns the demand of a partition without its backlog. The weight is capped at most.
 func newDemand(r report, rate, rateVariance, cost, most float64) demand {
 	d := demand{weight: rate * cost, most: most}
-	d.variance = rateVariance*square(cost) + square(d.weight*r.err)
+	// For independent errors, Var(rate × cost) ≈ cost² Var(rate) + rate² Var(cost), and Var(cost) = (cost × relErr)².
+	d.variance = rateVariance*square(cost) + square(d.weight*r.relErr)
 	isBounded := !r.keyed || r.limit == memberbytes.KnownLimit
 	if r.cost > 0 && isBounded {
 		least := d.weight - excessCertainty*math.Sqrt(d.variance)
@@ -160,7 +164,7 @@ func newDemand(r report, rate, rateVariance, cost, most float64) demand {
 		}
 	}
 	if d.weight > most {
-		d.variance *= square(most / d.weight)
+		d.variance *= square(most / d.weight) // keeps the relative error
 		d.weight = most
 	}
 	return d
@@ -223,6 +227,7 @@ func (s *speeds) costs(topics [][]partition) (costs [][]float64, neutral float64
 		reported := 0.0
 		for n := range parts {
 			if r := parts[n].report; r.cost > 0 {
+				// A second of the writer is worth as many seconds of a typical member as its capacity.
 				costs[i][n] = s.share(r) * s.capacity(r.writer, 1)
 				reported++
 				all++
@@ -241,7 +246,8 @@ func (s *speeds) costs(topics [][]partition) (costs [][]float64, neutral float64
 	return costs, neutral
 }
 
-// fillUnknown gives partitions without a rate the mean weight of the others.
+// fillUnknown gives partitions without a rate the mean weight of the others. That is a guess, so its
+// standard error is as large as the weight.
 func fillUnknown(demands []demand, parts []partition) {
 	isKnown := func(n int) bool { return n < len(parts) && parts[n].rate.Known() }
 	var mean, count float64
@@ -291,12 +297,13 @@ func (p *Policy) sum(m *memberLoad, id string, owned []assign.TopicPartitions, d
 			}
 			if r := part.report; r.writer == id {
 				current += d.weight
+				// A weight is proportional to its cost, so scale it by settled / (cost / slots).
 				settled += d.weight * part.settled * r.slots / r.cost
-				noise += square(d.weight * r.err)
+				noise += square(d.weight * r.relErr)
 			}
 		}
 	}
-	m.err = math.Sqrt(variance) / m.capacity
+	m.stdErr = math.Sqrt(variance) / m.capacity
 	tolerance := max(driftOfLoad*min(current, settled), driftOfCapacity*m.capacity) + math.Sqrt(noise)
 	m.drifts = m.limit != memberbytes.NoLimit && math.Abs(current-settled) > tolerance
 	m.unhealthy = isMajority(troubled, active)
@@ -305,6 +312,7 @@ func (p *Policy) sum(m *memberLoad, id string, owned []assign.TopicPartitions, d
 func isMajority(part, all int) bool { return 2*part > all }
 
 // sharingBacklogs returns a copy of l whose weights leave room to clear all backlogs at the same time.
+// The group needs backlog / spare seconds for that at best, and each partition gets the room to finish just then.
 func (l *loads) sharingBacklogs() *loads {
 	var backlog float64
 	for _, name := range slices.Sorted(maps.Keys(l.topics)) {
@@ -334,6 +342,7 @@ func (l *loads) apply(g assign.Group, owned assign.Assignment) assign.Group {
 	for _, t := range g.Topics {
 		partitions += int(t.Partitions)
 	}
+	// Utilization × capacity is a weight, of which each partition gets an equal part.
 	addedUtilization := max(minPlanned-l.mean, minPadding*l.mean)
 	padding := addedUtilization * l.total / float64(max(partitions, 1))
 	for i := range g.Topics {
@@ -349,7 +358,7 @@ func (l *loads) apply(g assign.Group, owned assign.Assignment) assign.Group {
 			if load.unhealthy {
 				unhealthy = append(unhealthy, i)
 			}
-			if m.MaxWeight > 0 { // padding is not load
+			if m.MaxWeight > 0 { // padding is not load, so allow for that of the member's share of the partitions
 				m.MaxWeight += padding * math.Ceil(float64(partitions)*load.capacity/l.total)
 			}
 		}
@@ -386,7 +395,8 @@ func exceedsCaps(g assign.Group) bool {
 	})
 }
 
-// weights returns the weights of a topic. They are equal if the measurement error explains their differences.
+// weights returns the weights of a topic. They are equal if the measurement error explains their differences:
+// if the true weights are equal, the squared deviations from the mean add up to about the sum of the variances.
 func weights(demands []demand, padding float64) []float64 {
 	var mean, scatter, noise float64
 	for _, d := range demands {

@@ -75,8 +75,8 @@ type partition struct {
 type report struct {
 	writer      string  // empty if unknown
 	cost, slots float64 // cost is 0 if there is no report
-	err         float64
-	at          int64 // by the writer's clock, to order its own reports
+	relErr      float64 // the standard error of cost, as a fraction of it
+	at          int64   // by the writer's clock, to order its own reports
 	noted       float64
 	limit       memberbytes.Limit
 	keyed       bool
@@ -186,7 +186,8 @@ func (p *partition) addNote(at time.Time, now, elapsed float64, s Sample) {
 		return
 	}
 	if !p.rate.Known() && age > staleNote && s.End >= 0 {
-		p.rate.Seed(p.lag()/age, guessExposure) // the partition is idle or stuck, or the group was down
+		// The partition is idle or stuck, or the group was down. Its lag is roughly the arrivals since the note.
+		p.rate.Seed(p.lag()/age, guessExposure)
 	} else if !p.rate.Known() && note.Rate > 0 {
 		p.rate.Seed(note.Rate, seedExposure)
 	}
@@ -203,7 +204,7 @@ func (p *partition) addNote(at time.Time, now, elapsed float64, s Sample) {
 
 // addReport records the cost in a note, and links it to the previous owner's if the partition has moved.
 func (p *partition) addReport(now, elapsed float64, note memberbytes.Load, writer string) {
-	r := report{cost: note.Cost, slots: note.Slots, err: note.Error, at: note.At.Unix(), noted: p.noted, limit: note.Limit, keyed: note.Keyed}
+	r := report{cost: note.Cost, slots: note.Slots, relErr: note.Error, at: note.At.Unix(), noted: p.noted, limit: note.Limit, keyed: note.Keyed}
 	if writer == p.report.writer {
 		r.writer = p.report.writer // so that the metadata is not retained
 	} else if !note.Inherited {
@@ -222,6 +223,7 @@ func (p *partition) addReport(now, elapsed float64, note memberbytes.Load, write
 	if now < p.since+converging {
 		p.settled = memberSeconds
 	}
+	// The old average decays by e^(−t / settling), however often the leader reads.
 	smoothing := 1 - math.Exp(-elapsed/settling)
 	p.settled += (memberSeconds - p.settled) * smoothing
 	switch {

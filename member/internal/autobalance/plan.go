@@ -8,10 +8,20 @@ import (
 	"github.com/groupkit/groupkit/assign"
 )
 
-// Gains are in typical members.
+// A rebalance pauses partitions and cools their caches, so the leader first predicts its outcome. Load harms
+// only a busy member, and a plan's gain is the harmful load that it removes:
+//
+//	gain = Σ over members of (harm before − harm after) × capacity
+//
+// A gain thus has the unit of a weight. Moving a weight of 0.1 from a busy member to a quiet one gains 0.1.
+
 const (
-	minGain  = 0.015
-	minPrice = 0.02 // per unit of weight that moves
+	// minGain is the smallest gain, or drop in utilization, that is worth a rebalance.
+	minGain = 0.015
+	// minPrice is the price of moving one unit of weight, even if it has no cold start.
+	minPrice = 0.02
+	// peakCertainty is the standard errors by which a plan must lower the highest utilization.
+	peakCertainty = 2
 	// planTime is the seconds for which a plan is expected to fit the load.
 	planTime = 1200
 	// maxTolerance bounds the imbalance that a change of members leaves.
@@ -60,7 +70,7 @@ type outcome struct {
 	moved       float64 // weight
 
 	// The highest utilization, including backlogs, among the members that give or take load. peakBefore
-	// is reduced by twice its standard error, so that noise does not pass a partition from member to member.
+	// is reduced by peakCertainty standard errors, so that noise does not pass a partition from member to member.
 	peakBefore, peakAfter float64
 
 	// The highest values among the same members, in seconds.
@@ -68,11 +78,34 @@ type outcome struct {
 	avoided, caused             float64 // backlog: without the plan, and by its cold starts
 }
 
-// movePrice returns the gain that moving one unit of weight has to bring.
+// movePrice returns the gain that moving one unit of weight has to bring. A cold start costs cold.Price()
+// seconds of work once, whereas a gain lasts for planTime, so the two break even at their ratio.
 func (l *loads) movePrice() float64 { return minPrice + l.cold.Price()/planTime }
+
+// harm rates a member's utilization. It is flat up to a goal halfway between the mean and the level of risk,
+// so that evening out quiet members gains nothing. It is steeper above 1, where lag grows without bound, unless
+// the whole group is overloaded and lag grows under any plan.
+func (l *loads) harm(utilization float64) float64 {
+	if l.mean < 1 && utilization > 1 {
+		return 1 + overloadWeight*(utilization-1)
+	}
+	goal := min((l.mean+l.risk())/2, 1)
+	return max(utilization, goal)
+}
+
+// netGain returns the gain minus the price of the moves.
+func (o outcome) netGain(l *loads) float64 { return o.gain - l.movePrice()*o.moved }
+
+// isBetterThan reports whether o gains clearly more than other, or about as much with fewer moves.
+func (o outcome) isBetterThan(other outcome, l *loads) bool {
+	gainsEnough := o.netGain(l) >= enoughGain*other.netGain(l)
+	gainsMore := enoughGain*o.netGain(l) > other.netGain(l)
+	return gainsEnough && (o.moves < other.moves || gainsMore)
+}
 
 // relieves reports whether the gain justifies a rebalance.
 func (o outcome) relieves(l *loads) bool {
+	// In an overloaded group the goal is 1, so the gain is the idle capacity that the plan puts to use.
 	if l.mean >= 1 && o.gain < overloadedGain*l.total {
 		return false
 	}
@@ -110,7 +143,7 @@ func (p *Proposal) plan(a assign.Assignor, l *loads, inNeed []string, helps func
 	best := p.predict(l, inNeed, plan.Assignment)
 	limit := 0
 	if b, ok := a.(assign.Balanced); ok && b.MaxMoves == 0 && best.relief >= minGain {
-		net := func(o outcome) float64 { return o.gain - l.movePrice()*o.moved }
+		// The first moves gain the most. Try one move per member in need, then two, four and so on.
 		allMoves := best.moves
 		for run := range maxDryRuns - 1 {
 			n := len(inNeed) << run
@@ -121,10 +154,7 @@ func (p *Proposal) plan(a assign.Assignor, l *loads, inNeed []string, helps func
 				return nil, err
 			}
 			o := p.predict(l, inNeed, plan.Assignment)
-			gainsEnough := net(o) >= enoughGain*net(best)
-			gainsMore := enoughGain*net(o) > net(best)
-			isBetter := gainsEnough && (o.moves < best.moves || gainsMore)
-			if helps(o, l) && (isBetter || !helps(best, l)) {
+			if helps(o, l) && (o.isBetterThan(best, l) || !helps(best, l)) {
 				best = o
 				limit = n
 			}
@@ -133,7 +163,11 @@ func (p *Proposal) plan(a assign.Assignor, l *loads, inNeed []string, helps func
 	if !helps(best, l) {
 		return nil, nil
 	}
+	return p.newDecision(l, inNeed, best, limit), nil
+}
 
+// newDecision describes the chosen plan. Its reason covers only the members that need relief or take load.
+func (p *Proposal) newDecision(l *loads, inNeed []string, best outcome, limit int) *Decision {
 	d := &Decision{proposal: p, loads: l, inNeed: inNeed, limit: limit}
 	for _, id := range p.owned.Members() {
 		d.Changes = append(d.Changes, Change{id, l.share(id, p.owned[id], nil).steady, best.utilization[id]})
@@ -146,7 +180,7 @@ func (p *Proposal) plan(a assign.Assignor, l *loads, inNeed []string, helps func
 		}
 	}
 	d.Reason = fmt.Sprintf("AutoBalance: a member is at %.0f%% of its capacity; moving %d of the partitions leaves %.0f%%", 100*before, best.moves, 100*after)
-	return d, nil
+	return d
 }
 
 // limitMoves returns a with a limit on moves, unless that is 0 or a has no such option.
@@ -158,29 +192,23 @@ func limitMoves(a assign.Assignor, limit int) assign.Assignor {
 	return a
 }
 
+// predict compares each member's load under target with its current load.
 func (p *Proposal) predict(l *loads, inNeed []string, target assign.Assignment) outcome {
 	owners := p.owned.Owners()
-	goal := min((l.mean+l.risk())/2, 1)
-	harm := func(utilization float64) float64 {
-		if l.mean < 1 && utilization > 1 {
-			return 1 + overloadWeight*(utilization-1)
-		}
-		return max(utilization, goal)
-	}
 	o := outcome{utilization: make(map[string]float64, len(l.members))}
 	for _, id := range p.owned.Members() {
 		before := l.share(id, p.owned[id], owners)
 		after := l.share(id, target[id], owners)
-		gain := (harm(before.steady+before.catchUp) - harm(after.steady+after.catchUp)) * l.members[id].capacity
+		gain := (l.harm(before.utilization()) - l.harm(after.utilization())) * l.members[id].capacity
 		if _, atRisk := slices.BinarySearch(inNeed, id); atRisk {
 			o.relief += gain
 		}
 		if after != before {
-			o.peakBefore = max(o.peakBefore, before.steady+before.catchUp-2*before.err)
-			o.peakAfter = max(o.peakAfter, after.steady+after.catchUp)
+			o.peakBefore = max(o.peakBefore, before.utilization()-peakCertainty*before.stdErr)
+			o.peakAfter = max(o.peakAfter, after.utilization())
 			o.catchUpBefore = max(o.catchUpBefore, before.clearing)
 			o.catchUpAfter = max(o.catchUpAfter, after.clearing)
-			o.avoided = max(o.avoided, before.backlog/2+max(before.steady-1, 0)*planTime)
+			o.avoided = max(o.avoided, before.avoidableBacklog())
 			o.caused = max(o.caused, after.overflow)
 		}
 		o.utilization[id] = after.steady
@@ -195,9 +223,10 @@ func (p *Proposal) predict(l *loads, inNeed []string, target assign.Assignment) 
 
 // A share is the load that some partitions would put on a member, as fractions of its capacity.
 type share struct {
-	steady, err float64 // for new records
-	catchUp     float64
-	moved       float64 // the part of steady that is taken from other members
+	steady  float64 // for new records
+	stdErr  float64 // of steady
+	catchUp float64 // for backlogs
+	moved   float64 // the part of steady that is taken from other members
 
 	// Seconds.
 	backlog  float64
@@ -205,10 +234,23 @@ type share struct {
 	clearing float64 // until there is no backlog
 }
 
+func (s share) utilization() float64 { return s.steady + s.catchUp }
+
+// avoidableBacklog returns the seconds of backlog that a plan can spare the member. Another member can take half
+// of the present backlog, and an overload would add steady − 1 seconds in each second of planTime.
+func (s share) avoidableBacklog() float64 { return s.backlog/2 + max(s.steady-1, 0)*planTime }
+
+// clearingTime returns the seconds until a backlog is gone. Only capacity that new records leave spare reduces it.
+func clearingTime(backlog, spare float64) float64 {
+	const minSpare = 0.01 // keeps the time finite
+	return backlog / max(spare, minSpare)
+}
+
+// share returns the load of the partitions on the member id. owners has their current owners.
 func (l *loads) share(id string, partitions []assign.TopicPartitions, owners map[string]map[int32]string) (s share) {
-	const minSpare = 0.01 // keeps times finite
 	capacity := l.members[id].capacity
-	var cold float64
+	var variance float64 // of the total weight
+	var cold float64     // the part of steady that runs on cold caches
 	for _, tp := range partitions {
 		demands := l.topics[tp.Topic]
 		for _, n := range tp.Partitions {
@@ -220,8 +262,9 @@ func (l *loads) share(id string, partitions []assign.TopicPartitions, owners map
 			s.steady += d.weight / capacity
 			s.catchUp += d.catchUp / capacity
 			s.backlog += d.backlog / capacity
-			s.err += d.variance
-			s.clearing = max(s.clearing, d.backlog/max(d.most-d.weight, minSpare))
+			variance += d.variance
+			// A partition that can use only one slot may take longer than the member as a whole.
+			s.clearing = max(s.clearing, clearingTime(d.backlog, d.most-d.weight))
 			if moves {
 				s.moved += d.weight / capacity
 			}
@@ -230,12 +273,14 @@ func (l *loads) share(id string, partitions []assign.TopicPartitions, owners map
 			}
 		}
 	}
-	s.err = math.Sqrt(s.err) / capacity
-	extra := cold * l.cold.Price()
+	s.stdErr = math.Sqrt(variance) / capacity
+	s.clearing = max(s.clearing, clearingTime(s.backlog, 1-s.steady))
 	if s.moved > 0 {
-		s.overflow = max(extra-max(l.risk()-s.steady, 0)*l.cold.Seconds, 0)
+		// While caches are cold, the headroom below the level of risk absorbs extra work. The rest queues up.
+		extraWork := cold * l.cold.Price()
+		headroom := max(l.risk()-s.steady, 0)
+		s.overflow = max(extraWork-headroom*l.cold.Seconds, 0)
 	}
-	s.clearing = max(s.clearing, s.backlog/max(1-s.steady, minSpare))
 	return s
 }
 

@@ -44,7 +44,7 @@ const (
 // A Policy holds what a leader has learned about its group.
 type Policy struct {
 	commitWindow float64 // how long a partition with lag may go without a commit, if its owner reports no state
-	usualLag     float64 // of a partition that keeps up
+	usualLag     float64 // of a partition that keeps up, in seconds of its traffic
 
 	mu       sync.Mutex
 	epoch    time.Time
@@ -53,10 +53,10 @@ type Policy struct {
 	traffic  map[string]*traffic
 	speeds   map[string]pastSpeed // by member ID
 
-	checked     float64
-	watches     map[string]watch // by member ID
-	oversized   map[Oversized]float64
-	pausedSince float64 // -1 unless costs are changing
+	checked   float64
+	watches   map[string]watch // by member ID
+	oversized map[Oversized]oversize
+	drift     groupDrift
 
 	cooldown, cooldownEnd float64
 	retryAt               float64
@@ -74,11 +74,37 @@ type watch struct {
 	driftingSince, steadyAt float64
 }
 
+// A groupDrift is a change of costs across the group, as when a shared database slows down. The first members
+// to report it look like slow machines, so proposals pause.
+type groupDrift struct {
+	active bool
+	since  float64
+}
+
+// update takes a drift of one member in eight for the group's: the others may not have reported it yet.
+func (d *groupDrift) update(drifting, reporting int, now float64) {
+	if !d.active {
+		d.since = now
+	}
+	d.active = drifting > 0 && 8*drifting >= reporting
+}
+
+func (d *groupDrift) pauses(now float64) bool { return d.active && now <= d.since+maxPause }
+
+// An oversize is the state of a partition that was found to be oversized.
+type oversize struct {
+	due      float64 // when to report it
+	reported bool
+}
+
 // New returns a policy for a group whose members commit at the given interval.
 func New(commitInterval time.Duration) *Policy {
 	return &Policy{
-		commitWindow: max(30, 3*commitInterval.Seconds()), usualLag: 2 + commitInterval.Seconds(),
-		topics: make(map[string][]partition), traffic: make(map[string]*traffic), pausedSince: -1,
+		commitWindow: max(30, 3*commitInterval.Seconds()),
+		// A commit is up to one interval old, and records take a moment to be fetched and handled.
+		usualLag: 2 + commitInterval.Seconds(),
+		topics:   make(map[string][]partition),
+		traffic:  make(map[string]*traffic),
 	}
 }
 
@@ -103,7 +129,7 @@ func (p *Policy) Forget() {
 	p.epoch = time.Time{}
 	p.observed = 0
 	p.checked = 0
-	p.pausedSince = -1
+	p.drift = groupDrift{}
 	p.watches = nil
 	p.oversized = nil
 	p.decided = nil
@@ -151,7 +177,7 @@ func (p *Policy) Check(g assign.Group) (*Proposal, []Oversized) {
 	defer p.mu.Unlock()
 	l := p.measure(g, owned)
 	now := p.observed
-	elapsed := min(now-p.checked, riskTime/2)
+	elapsed := min(now-p.checked, riskTime/2) // after a gap, one reading cannot prove a lasting risk
 	p.checked = now
 	p.decided = nil
 
@@ -184,12 +210,7 @@ func (p *Policy) Check(g assign.Group) (*Proposal, []Oversized) {
 	if drifting > 0 {
 		p.dropLinks(l)
 	}
-	shared := drifting > 0 && 8*drifting >= reporting // then the others may only not have reported it yet
-	if !shared {
-		p.pausedSince = -1
-	} else if p.pausedSince < 0 {
-		p.pausedSince = now
-	}
+	p.drift.update(drifting, reporting, now)
 
 	oversized := p.findOversized(g, l, now)
 	if p.vetoed && !p.rebalanced.Equal(owned) { // the last rebalance went through
@@ -199,37 +220,47 @@ func (p *Policy) Check(g assign.Group) (*Proposal, []Oversized) {
 	}
 	cooldownEnd := p.cooldownEnd
 	if overloaded && !p.vetoed {
-		cooldownEnd = min(cooldownEnd, cooldownEnd-p.cooldown+overloadCooldown)
+		decidedAt := p.cooldownEnd - p.cooldown
+		cooldownEnd = min(cooldownEnd, decidedAt+overloadCooldown)
 	}
 	needsRelief := len(proposal.atRisk)+len(proposal.behind) > 0
 	tooSoon := !l.watched || now < max(cooldownEnd, p.retryAt)
-	paused := shared && !p.pausedTooLong(now)
-	if !needsRelief || tooSoon || paused {
+	if !needsRelief || tooSoon || p.drift.pauses(now) {
 		return nil, oversized
 	}
 	return proposal, oversized
 }
 
-func (p *Policy) pausedTooLong(now float64) bool {
-	return p.pausedSince >= 0 && now > p.pausedSince+maxPause
-}
-
 // risk returns the utilization at which records wait about twice as long as in a balanced group.
-// Bursts need headroom, so they put a member at risk sooner.
+//
+// The time in a queue grows as 1 / (1 − utilization). A member that uses a part x of the mean's headroom therefore
+// takes 1 / (1 − x) times as long, or 1.7 times for x = 0.4. Bursts need headroom of their own, so they halve x,
+// and remove the floor below which waits are too short to matter.
 func (l *loads) risk() float64 {
-	return min(max(minRisk*(1-l.bursty), l.mean+(0.4-0.2*l.bursty)*(1-l.mean)), 1)
+	headroom := 1 - l.mean
+	usable := 0.4 - 0.2*l.bursty
+	floor := minRisk * (1 - l.bursty)
+	return min(max(floor, l.mean+usable*headroom), 1)
 }
 
+// next returns the history after another check. A member without a limit can always start another call, so
+// it needs no relief.
 func (w watch) next(m *memberLoad, l *loads, now, elapsed float64) watch {
-	least := m.utilization - certainty*m.err
+	isUnlimited := m.limit == memberbytes.NoLimit
+	least := m.utilization - certainty*m.stdErr
+	// The average outlasts a burst, so the last reading and the lag have to confirm an overload.
+	keepsUp := least <= 1 || m.latest <= 1 || m.backlog < 1
 	w.overloaded++
-	if m.limit == memberbytes.NoLimit || least <= 1 || m.latest <= 1 || m.backlog < 1 {
+	if isUnlimited || keepsUp {
 		w.overloaded = 0
 	}
+	// Sharing a backlog moves about half of the member's load, whose cold start must cost less than the backlog.
+	hasSmallBacklog := m.waiting < max(minBacklog, l.cold.Price()/2)
 	w.behind++
-	if m.limit == memberbytes.NoLimit || m.waiting < max(minBacklog, l.cold.Price()/2) {
+	if isUnlimited || hasSmallBacklog {
 		w.behind = 0
 	}
+	// The time falls twice as fast as it rises, so it builds up if the member is at risk in over two checks of three.
 	if m.limit == memberbytes.KnownLimit && least > l.risk() {
 		w.atRisk = min(w.atRisk+elapsed, riskTime)
 	} else {
@@ -258,26 +289,30 @@ func (p *Policy) dropLinks(l *loads) {
 
 // findOversized returns the partitions that have been oversized for riskTime and were not returned before.
 func (p *Policy) findOversized(g assign.Group, l *loads, now float64) (found []Oversized) {
-	due := make(map[Oversized]float64)
+	states := make(map[Oversized]oversize)
 	for _, t := range g.Topics {
 		for n, d := range l.topics[t.Name] {
+			// A reported partition is forgotten only well below 1, so that noise does not repeat the report.
 			if d.excess < minRisk {
 				continue
 			}
 			id := Oversized{t.Name, int32(n)}
-			switch at, known := p.oversized[id]; {
-			case d.excess <= 1 && !math.IsInf(at, 1):
-			case !known:
-				due[id] = now + riskTime
-			case now >= at && len(found) < maxOversized:
-				due[id] = math.Inf(1)
-				found = append(found, id)
-			default:
-				due[id] = at
+			state, known := p.oversized[id]
+			if d.excess <= 1 && !state.reported {
+				continue
 			}
+			if !known {
+				state.due = now + riskTime
+			}
+			isDue := !state.reported && now >= state.due
+			if isDue && len(found) < maxOversized {
+				state.reported = true
+				found = append(found, id)
+			}
+			states[id] = state
 		}
 	}
-	p.oversized = due
+	p.oversized = states
 	return found
 }
 
@@ -291,6 +326,7 @@ func (p *Policy) Decide(d *Decision) {
 		p.retryAt = now + retryTime
 		return
 	}
+	// Rebalances in close succession suggest that plans do not last, so each doubles the cooldown. Quiet time undoes that.
 	halvings := math.Floor(max(now-p.cooldownEnd, 0) / cooldownHalfLife)
 	p.cooldown = min(max(2*p.cooldown/math.Exp2(halvings), minCooldown), maxCooldown)
 	p.vetoed = p.rebalanced.Equal(d.proposal.owned)

@@ -145,7 +145,8 @@ func (s *Scaler) update(now time.Time, w workload, owned assign.Assignment) {
 	s.advance(now, w, owned)
 	s.checkShrink(w)
 	settled := s.settle(now, w)
-	n := newNeed(w, min(state.Cost/w.cost, 1))
+	believed := min(state.Cost/w.cost, 1) // load is proportional to cost, so this undoes a rise since the group settled
+	n := newNeed(w, believed)
 	if settled && n.steady <= highUtilization*float64(w.members) {
 		t.usualCost = w.cost
 	}
@@ -226,17 +227,22 @@ func (s *Scaler) followSurplus(now time.Time, w workload, n need, size int) {
 	if sameThroughput*w.rate() >= s.state.FloorRate {
 		wanted = max(wanted, s.state.Floor)
 	}
-	if wanted >= size || n.margin*n.work >= lowUtilization*float64(size-1) {
+	// Even one member fewer must stay below the band, so that noise cannot reverse a shrink.
+	needsAll := n.margin*n.work >= lowUtilization*float64(size-1)
+	if wanted >= size || needsAll {
 		t.lowSince = time.Time{}
 		return
 	}
 	t.lowSince = cmp.Or(t.lowSince, now)
-	if now.Sub(t.lowSince) <= holdTime/2 || wanted > t.lowWanted {
+	ratesAreAdapting := now.Sub(t.lowSince) <= holdTime/2
+	if ratesAreAdapting || wanted > t.lowWanted {
 		t.lowWanted = wanted
 	}
 }
 
-// grow returns the next size of a group for which size members are too few.
+// grow returns the next size of a group for which size members are too few. More members may not help, so a step
+// adds half of the settled size, and settle judges the result. Only load that a higher rate explains at the usual
+// cost justifies a larger step.
 func (s *Scaler) grow(w workload, n need, size int) int {
 	t := &s.term
 	most := s.state.Members + max(2, s.state.Members/2)
@@ -286,19 +292,23 @@ type need struct {
 	wanted       int
 }
 
+// newNeed scales the loads of w by believed. Scaled loads fit within a utilization u if the unscaled ones fit
+// within u / believed.
 func newNeed(w workload, believed float64) need {
-	n := need{steady: believed * w.steady, work: believed * (w.steady + w.backlog), margin: 1 + certainty*w.err}
+	n := need{steady: believed * w.steady, work: believed * (w.steady + w.backlog), margin: 1 + certainty*w.relErr}
 	n.least = w.membersToFit(n.margin / believed)
 	n.wanted = max(membersFor(n.work), w.membersToFit(highUtilization/believed))
 	return n
 }
 
-// exceeds reports whether that many members are too few.
+// exceeds reports whether that many members are too few, beyond the measurement error. New records must stay
+// within the band, whereas a backlog may use all of the capacity.
 func (n need) exceeds(members int) bool {
 	capacity := n.margin * float64(members)
 	return n.steady > highUtilization*capacity || n.work > capacity || n.least > members
 }
 
+// membersFor solves work / members = targetUtilization, and rounds up.
 func membersFor(work float64) int {
 	return int(min(max(math.Ceil(work/targetUtilization), 1), math.MaxUint16))
 }
@@ -314,10 +324,12 @@ func (s *Scaler) settle(now time.Time, w workload) bool {
 	if !t.settling.IsZero() && now.Sub(t.movedAt) < wait && now.Sub(t.settling) < maxSettling {
 		return false
 	}
-	throughput := float64(w.members) / w.cost
+	throughput := float64(w.members) / w.cost // a busy member handles 1 / cost offsets per second
 	if state.Ceiling > 0 && max(throughput/state.Throughput, state.Throughput/throughput) > sameThroughput {
 		state.Ceiling, state.CeilingLeft = 0, 0 // the bottleneck is gone, or the members that left were useful after all
 	}
+	// At the earlier cost, this throughput would take throughput × cost members. Any others only slow the rest down.
+	// For example, if 4 members become 6 and the cost rises by half, 6 / 1.5 − 4 = 0 of the new ones are useful.
 	added := float64(w.members - state.Members)
 	useful := throughput*state.Cost - float64(state.Members)
 	if added > 0 && state.Needed > state.Members && useful < added/2 {

@@ -17,7 +17,7 @@ type workload struct {
 	steady     float64 // for new records
 	latest     float64 // for new records, at the rate of the last reading alone
 	backlog    float64 // to catch up in drainTime
-	err        float64 // the standard error of the rate, as a fraction of it
+	relErr     float64 // the standard error of the rate, as a fraction of it
 	cost       float64 // the seconds for which an average offset occupies a member; 0 if unknown
 
 	large []float64 // the steady load of the partitions that may not fit on a member, in descending order
@@ -72,11 +72,12 @@ func (p *Policy) workload(g assign.Group, concurrency int) (w workload) {
 	}
 
 	var rates, demand float64
+	var stdErr float64 // of w.steady; a topic's partitions share one error, so errors add up, and not variances
 	active := 0
 	atOnce := max(concurrency, 1) // the partitions that a member serves at full speed
 	w.bounded = concurrency > 0
 	for i, parts := range known {
-		err := p.traffic[g.Topics[i].Name].relativeError()
+		relErr := p.traffic[g.Topics[i].Name].relativeError()
 		for n := range parts {
 			part := &parts[n]
 			r := parts[n].report
@@ -85,11 +86,8 @@ func (p *Policy) workload(g assign.Group, concurrency int) (w workload) {
 				continue
 			}
 			rate := part.rate.Value()
-			cost := costs[i][n] / average
-			most := 1.0
-			if r.cost > 0 && !r.keyed && r.limit != memberbytes.SuspectedLimit {
-				most /= s.slotsOf(r)
-			}
+			cost := costs[i][n] / average // from typical to average members
+			most := s.mostServed(r, 1)
 			steady := min(rate*cost, most)
 			w.latest += part.latest * cost
 			behind := p.backlog(part)
@@ -97,7 +95,7 @@ func (p *Policy) workload(g assign.Group, concurrency int) (w workload) {
 				w.backlog += min(behind*cost/drainTime.Seconds(), most-steady)
 			}
 			w.steady += steady
-			w.err += err * steady
+			stdErr += relErr * steady
 			rates += rate
 			demand += rate * cost
 			w.limited = w.limited || r.limit != memberbytes.NoLimit
@@ -123,8 +121,10 @@ func (p *Policy) workload(g assign.Group, concurrency int) (w workload) {
 	slices.Sort(w.large)
 	slices.Reverse(w.large)
 	atOnce = min(atOnce, max(active, 1)) // a huge limit would overflow
+	// With ⌈active / atOnce⌉ members, every partition already runs at full speed.
 	w.useful = (active + atOnce - 1) / atOnce
-	w.err /= cmp.Or(w.steady, 1)
+	w.relErr = stdErr / cmp.Or(w.steady, 1)
+	// The mean cost is weighted by rate, unless there is no traffic.
 	w.cost = cmp.Or(demand/cmp.Or(rates, 1), neutral/average)
 	return w
 }

@@ -13,23 +13,37 @@ import (
 
 // A report shows only the cost of a partition divided by the capacity of its owner. Two kinds of evidence
 // separate them: a topic whose partitions cost the same on each member, and partitions that have moved.
-// Numbers in this file are natural logarithms.
+//
+// Logarithms turn that ratio into a difference, so speeds, gaps and spreads in this file are natural logarithms:
+//
+//	log(share) = log(cost) − speed
+//
+// A small relative error of a share is then an absolute error. Each piece of evidence estimates a speed with some
+// precision, which is 1 / variance. The best combination is their mean, weighted by precision, and its precision
+// is their sum.
 
 const (
-	priorSpread = 0.4  // of capacities around Traits.Capacity
-	similarCost = 0.25 // the spread up to which the partitions of a topic count as equally expensive
-	linkSpread  = 0.08 // of a partition's cost over time
-	minSpeedGap = 0.04 // below which a member counts as typical
-	maxSpeedGap = 2 * math.Ln2
+	priorSpread = 0.4          // of capacities around Traits.Capacity
+	similarCost = 0.25         // the spread up to which the partitions of a topic count as equally expensive
+	linkSpread  = 0.08         // of a partition's cost over time
+	minSpeedGap = 0.04         // below which a member counts as typical
+	maxSpeedGap = 2 * math.Ln2 // a factor of 4
+
+	// These floors keep a report or a topic that claims no error from outweighing all other evidence.
+	minReportVariance = 0.01
+	minTopicSpread    = 0.01
+
+	speedCertainty = 2 // standard errors by which a member must differ from a typical one
+	solveRounds    = 20
 )
 
 // A writer is a current or former member that has reported costs.
 type writer struct {
 	newest report
-	prior  float64
+	prior  float64 // the speed that it declares
 	speed  float64
 
-	sum, precision float64 // of the evidence other than links
+	sum, precision float64 // Σ precision × estimate and Σ precision, of the evidence other than links
 	links          []comparison
 }
 
@@ -95,8 +109,9 @@ func newSpeeds(topics [][]partition, priors map[string]float64) *speeds {
 			if l := parts[i].link; l != nil {
 				from := find(l.from)
 				to := find(l.to)
+				// The partition's cost cancels out. Both reports and its change over time add to the variance.
 				gap := math.Log(s.share(l.from) / s.share(l.to))
-				precision := 1 / (square(l.from.err) + square(l.to.err) + square(linkSpread))
+				precision := 1 / (square(l.from.relErr) + square(l.to.relErr) + square(linkSpread))
 				to.links = append(to.links, comparison{from, gap, precision})
 				from.links = append(from.links, comparison{to, -gap, precision})
 			}
@@ -119,47 +134,75 @@ func typicalSlots(writers []*writer) float64 {
 	return cmp.Or(median.Upper(known, 0), highest)
 }
 
+// moments are weighted sums over one writer's reports in a topic, where x is log(share).
+type moments struct {
+	count   float64
+	weight  float64 // Σ weight
+	sum     float64 // Σ weight × x
+	squares float64 // Σ weight × x²
+	noise   float64 // Σ weight × the variance of x
+}
+
+func (m *moments) add(x, variance float64) {
+	weight := 1 / (variance + minReportVariance)
+	m.count++
+	m.weight += weight
+	m.sum += weight * x
+	m.squares += weight * x * x
+	m.noise += weight * variance
+}
+
+func (m *moments) mean() float64 { return m.sum / m.weight }
+
+// scatter returns Σ weight × (x − mean)².
+func (m *moments) scatter() float64 { return m.squares - m.sum*m.sum/m.weight }
+
 // compareWithin adds the evidence of one topic, if its partitions cost about the same on each member.
+//
+// One writer's reports have the same speed, so any scatter beyond their noise comes from the partitions. If that is
+// small, the topic has a single cost, and speed = log(cost) − the writer's mean.
 func (s *speeds) compareWithin(parts []partition) {
-	type moments struct{ count, weight, sum, squares, noise float64 }
 	byWriter := make(map[string]moments)
 	for i := range parts {
 		if r := parts[i].report; r.writer != "" {
 			m := byWriter[r.writer]
-			weight := 1 / (square(r.err) + 0.01)
-			x := math.Log(s.share(r))
-			byWriter[r.writer] = moments{m.count + 1, m.weight + weight, m.sum + weight*x, m.squares + weight*x*x, m.noise + weight*square(r.err)}
+			m.add(math.Log(s.share(r)), square(r.relErr))
+			byWriter[r.writer] = m
 		}
 	}
 	var freedom, weight, scatter, noise float64
-	var levels []float64
+	var logCosts []float64 // if each writer is as fast as it declares
 	for _, id := range slices.Sorted(maps.Keys(byWriter)) {
 		m := byWriter[id]
-		part := 1 - 1/m.count
+		// The writer's mean uses up one degree of freedom (Bessel's correction).
+		free := 1 - 1/m.count
 		freedom += m.count - 1
-		weight += m.weight * part
-		noise += m.noise * part
-		scatter += m.squares - m.sum*m.sum/m.weight
-		levels = append(levels, m.sum/m.weight+s.writers[id].prior)
+		weight += m.weight * free
+		noise += m.noise * free
+		scatter += m.scatter()
+		logCosts = append(logCosts, m.mean()+s.writers[id].prior)
 	}
-	spread := max(scatter-noise, 0) / weight
-	if freedom < 2 || spread > square(similarCost) {
+	costVariance := max(scatter-noise, 0) / weight
+	if freedom < 2 || costVariance > square(similarCost) {
 		return
 	}
-	level := median.Upper(levels, 0)
+	logCost := median.Upper(logCosts, 0)
 	for id, m := range byWriter {
+		// A mean of n reports has 1/n of the variance of one.
+		reportVariance := costVariance + m.noise/m.weight
+		precision := 1 / (reportVariance/m.count + square(minTopicSpread))
 		w := s.writers[id]
-		precision := 1 / ((spread+m.noise/m.weight)/m.count + square(0.01))
-		w.sum += precision * (level - m.sum/m.weight)
+		w.sum += precision * (logCost - m.mean())
 		w.precision += precision
 	}
 }
 
-// solve finds the speeds that fit the evidence best, by Gauss-Seidel iteration.
+// solve finds the speeds that fit the evidence best. A link estimates one speed from another, so it updates
+// each in turn, repeatedly (Gauss-Seidel iteration).
 func solve(writers []*writer) {
-	errs := make([]float64, len(writers))
+	stdErrs := make([]float64, len(writers))
 	gaps := make([]float64, len(writers))
-	for range 20 {
+	for range solveRounds {
 		for i, w := range writers {
 			sum, precision := w.sum, w.precision
 			for _, l := range w.links {
@@ -167,14 +210,15 @@ func solve(writers []*writer) {
 				precision += l.precision
 			}
 			w.speed = sum / precision
-			errs[i] = 1 / math.Sqrt(precision)
+			stdErrs[i] = 1 / math.Sqrt(precision)
 			gaps[i] = w.speed - w.prior
 		}
 	}
+	// The evidence only compares writers, so the median one is taken to be as fast as it declares.
 	typical := median.Upper(gaps, 0)
 	for i, w := range writers {
 		gap := w.speed - w.prior - typical
-		if math.Abs(gap) < max(minSpeedGap, 2*errs[i]) {
+		if math.Abs(gap) < max(minSpeedGap, speedCertainty*stdErrs[i]) {
 			gap = 0
 		}
 		w.speed = w.prior + min(max(gap, -maxSpeedGap), maxSpeedGap)

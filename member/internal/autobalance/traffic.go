@@ -23,6 +23,10 @@ const (
 	windowTime = 14 // at least; three readings
 	// Traffic is steady up to the first volatility, and bursty from the second.
 	steadyVolatility, burstyVolatility = 0.03, 0.08
+	// Changes count as bursts if up to burstSlope of them lasts, and as permanent from burstSlope + slopeRange.
+	burstSlope, slopeRange = 0.3, 0.4
+
+	tiny = 1e-9 // keeps ratios defined for an idle topic
 )
 
 // A history is the long-term traffic of a partition.
@@ -30,9 +34,15 @@ type history struct {
 	average, age     float64
 	window, previous float64 // offsets in the current window, and in the last one
 
-	// The current prediction.
-	rate, base        float64 // the rate and the average when it was made
-	arrived, duration float64 // since then; the duration is negative before the first prediction
+	predicting bool
+	delay      float64 // until the first prediction
+	prediction prediction
+}
+
+// A prediction says that a partition will keep its rate, instead of returning to its average.
+type prediction struct {
+	rate, average     float64 // when it was made
+	arrived, duration float64 // since then
 }
 
 // traffic is what the leader knows about the arrivals in a topic as a whole.
@@ -49,6 +59,9 @@ type traffic struct {
 
 // endWindow measures the volatility of a window: the squared change in the partitions' shares that chance
 // does not explain, relative to the squared shares.
+//
+// A count of random arrivals has a variance equal to its mean. A share a of n offsets therefore has a variance of
+// about a × n / n² = a / n, and the difference of two shares has the sum of their variances.
 func (t *traffic) endWindow(parts []partition, now float64) {
 	var total, previous, change, size, variance float64
 	for i := range parts {
@@ -63,7 +76,7 @@ func (t *traffic) endWindow(parts []partition, now float64) {
 			chance := a/total + b/previous
 			change = change + square(a-b) - chance
 			size += (a*a + b*b) / 2
-			variance += square(chance)
+			variance += square(chance) // a squared error varies by about as much as its mean
 		}
 		h.previous = h.window
 		h.window = 0
@@ -74,6 +87,7 @@ func (t *traffic) endWindow(parts []partition, now float64) {
 		t.windows = t.windows*keep + 1
 		t.sum = t.sum*keep + volatility
 		t.peak = max(t.peak*keep, volatility)
+		// Scaling a value scales its variance by the square.
 		t.variance = t.variance*keep*keep + variance/square(size)
 	}
 	t.windowAt = now
@@ -90,7 +104,8 @@ func (t *traffic) relativeError() float64 {
 	return t.total.Error() / t.total.Value()
 }
 
-// volatility returns a low estimate of the mean. It leaves out the highest, because traffic may shift once.
+// volatility returns the mean of the windows, less one standard error. Given enough windows, it leaves out the
+// highest, because traffic may shift once.
 func (t *traffic) volatility() float64 {
 	if t.windows > 4 {
 		return (t.sum - t.peak - math.Sqrt(t.variance)) / (t.windows - 1)
@@ -130,6 +145,8 @@ func (t *traffic) follow(parts []partition, changed int, now, elapsed float64) {
 	if complete && elapsed >= 1 && t.total.Add(latest*elapsed, elapsed, elapsed) && estimated > 0 {
 		factor = t.total.Value() / estimated
 	}
+	// A small change of the total is spread over all partitions. After a large one, or changes in many partitions,
+	// the old shares mean little, and each rate has to be learned again.
 	shifted := changed >= max(3, len(parts)/10) || factor > maxGrowth || factor < 1/maxGrowth
 	for i := range parts {
 		if shifted {
@@ -143,49 +160,81 @@ func (t *traffic) follow(parts []partition, changed int, now, elapsed float64) {
 // check updates the history of partition n, and checks its prediction if that is due.
 func (t *traffic) check(p *partition, n int) {
 	h := &p.history
-	if h.age == 0 { // staggered, so that periodic bursts cannot hide
-		h.duration = -math.Mod(float64(n)*math.Phi, 1) * forecastTime
+	if h.age == 0 {
+		// Staggered, so that periodic bursts cannot hide. Multiples of the golden ratio spread evenly for any count.
+		h.delay = math.Mod(float64(n)*math.Phi, 1) * forecastTime
 	}
+	// This is a plain mean up to averageTime, and an exponential one afterwards.
 	h.age += p.span
 	h.average += (p.latest - h.average) * min(p.span/min(h.age, averageTime), 1)
-	justStarted := h.duration == 0 && h.age > p.span
-	started := h.duration > 0 || justStarted
-	h.arrived += p.latest * p.span
-	h.duration += p.span
-	if started && h.duration >= forecastTime {
-		predicted := h.rate - h.base
-		actual := h.arrived/h.duration - h.base
-		t.product += predicted * actual
-		t.predicted += predicted * predicted
-		t.actual += actual * actual
-		t.checks++
+
+	next := prediction{rate: p.rate.Value(), average: h.average}
+	if !h.predicting {
+		h.delay -= p.span
+		if h.delay <= 0 {
+			h.predicting = true
+			h.prediction = next
+		}
+		return
 	}
-	firstIsDue := !started && h.duration >= 0
-	if firstIsDue || h.duration >= forecastTime {
-		h.rate = p.rate.Value()
-		h.base = h.average
-		h.arrived = 0
-		h.duration = 0
+	h.prediction.arrived += p.latest * p.span
+	h.prediction.duration += p.span
+	if h.prediction.duration >= forecastTime {
+		t.score(h.prediction)
+		h.prediction = next
 	}
 }
 
-// forecast returns the rates to plan with, their variances, and how far they follow the current rates, from 0 to 1.
+// score adds a finished prediction to the sums.
+func (t *traffic) score(p prediction) {
+	predicted := p.rate - p.average
+	actual := p.arrived/p.duration - p.average
+	t.product += predicted * actual
+	t.predicted += predicted * predicted
+	t.actual += actual * actual
+	t.checks++
+}
+
+// persistence returns how far a plan should follow the current rates instead of the averages, from 0 to 1.
+//
+// The part of a deviation from the average that lasts is the slope in actual = slope × predicted. By least squares,
+// that is Σ predicted × actual / Σ predicted². A prior in both sums acts like checks that came true, so changes
+// are expected to last until there is evidence.
+func (t *traffic) persistence(parts []partition) float64 {
+	var prior float64
+	for i := range parts {
+		prior += 0.5 * square(parts[i].history.average)
+	}
+	slope := (t.product + prior + tiny) / (t.predicted + prior + tiny)
+	byChecks := (slope - burstSlope) / slopeRange
+	byVolatility := (burstyVolatility - t.volatility()) / (burstyVolatility - steadyVolatility)
+	return max(min(byChecks, byVolatility, 1), 0)
+}
+
+// averageVariance returns the variance that bursts cause in a long-term average of the given age.
+//
+// The checks measure the variance of a mean over forecastTime, with scatter as a first guess. An average
+// over n such periods has 1/n of it, and an exponential average is worth at most twice its time constant.
+func (t *traffic) averageVariance(age, scatter float64) float64 {
+	perPeriod := (t.actual + scatter) / (t.checks + 1)
+	covered := min(max(age, forecastTime), 2*averageTime)
+	return perPeriod * forecastTime / covered
+}
+
+// forecast returns the rates to plan with, their variances, and the persistence p. Each rate is
+// p × current + (1 − p) × average, so its variance is p² Var(current) + (1 − p)² Var(average).
 func (t *traffic) forecast(parts []partition) (rates, variances []float64, persistence float64) {
 	if t == nil {
 		return nil, nil, 1
 	}
-	var mean, scatter, prior float64
+	var mean, scatter float64 // the mean and the variance of the partitions' averages
 	for i := range parts {
 		mean += parts[i].history.average / float64(len(parts))
 	}
 	for i := range parts {
-		average := parts[i].history.average
-		scatter += square(average-mean) / float64(len(parts))
-		prior += 0.5 * square(average)
+		scatter += square(parts[i].history.average-mean) / float64(len(parts))
 	}
-	// Until there is evidence, changes are expected to last.
-	persistence = min(max(((t.product+prior+1e-9)/(t.predicted+prior+1e-9)-0.3)/0.4, 0), 1)
-	persistence = min(persistence, max((burstyVolatility-t.volatility())/(burstyVolatility-steadyVolatility), 0))
+	persistence = t.persistence(parts)
 	rates = make([]float64, len(parts))
 	variances = make([]float64, len(parts))
 	for i := range parts {
@@ -193,9 +242,9 @@ func (t *traffic) forecast(parts []partition) (rates, variances []float64, persi
 		rates[i] = p.rate.Value()
 		variances[i] = square(persistence * p.rate.Error())
 		if persistence < 1 && p.history.age > 0 {
-			// Bursts also make the averages differ by chance.
-			chance := (t.actual + scatter) / (t.checks + 1) * forecastTime / min(max(p.history.age, forecastTime), 2*averageTime)
-			trust := max(1-chance/(scatter+1e-9), 0)
+			// The scatter is real skew plus chance, so only the skew's part of a difference from the mean is believed.
+			chance := t.averageVariance(p.history.age, scatter)
+			trust := max(1-chance/(scatter+tiny), 0)
 			average := mean + (p.history.average-mean)*trust
 			variances[i] += square(1-persistence) * min(chance, scatter)
 			rates[i] = average + persistence*(rates[i]-average)

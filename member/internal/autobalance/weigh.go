@@ -43,10 +43,13 @@ func (l *loads) assign(g assign.Group, a assign.Assignor) (assign.Plan, error) {
 	return assign.NewReview(g).Assign(a)
 }
 
+// isIdle reports whether a topic stays within maxIdle even on a member that gets its heaviest partitions. By
+// count, a member gets at most ⌈partitions / members⌉.
 func (l *loads) isIdle(topic string) bool {
 	demands := l.topics[topic]
-	each := float64((len(demands) + len(l.members) - 1) / max(len(l.members), 1))
-	return len(demands) > 0 && !slices.ContainsFunc(demands, func(d demand) bool { return (d.weight+d.catchUp)*each > maxIdle })
+	perMember := float64((len(demands) + len(l.members) - 1) / max(len(l.members), 1))
+	isBusy := func(d demand) bool { return (d.weight+d.catchUp)*perMember > maxIdle }
+	return len(demands) > 0 && !slices.ContainsFunc(demands, isBusy)
 }
 
 // declared returns a copy of members with the capacities that they declare.
@@ -68,6 +71,7 @@ func hasCaps(g assign.Group) bool {
 // are noisy and moves have a price, so it balances counts unless that puts a member at risk.
 func (l *loads) reassign(g assign.Group, b assign.Balanced) (assign.Plan, error) {
 	if b.Tolerance == 0 && l.mean > 0 {
+		// Tolerate any imbalance that puts nobody at risk: mean × (1 + tolerance) = risk.
 		b.Tolerance = min(max(l.risk()/l.mean-1, assign.DefaultTolerance), maxTolerance)
 	}
 	weighted, err := l.assign(g, b)
@@ -83,6 +87,7 @@ func (l *loads) reassign(g assign.Group, b assign.Balanced) (assign.Plan, error)
 		return counted, err
 	}
 	owned := g.Ownership()
+	// The weighted plan was fitted to the noise too, so only the counted plan gets the benefit of the doubt.
 	if l.limited && l.burden(owned, weighted.Assignment, 0) < l.burden(owned, counted.Assignment, certainty)-minGain {
 		return weighted, nil
 	}
@@ -95,8 +100,10 @@ func (l *loads) burden(owned, target assign.Assignment, doubt float64) (burden f
 	owners := owned.Owners()
 	for _, id := range target.Members() {
 		s := l.share(id, target[id], owners)
-		over := s.steady - doubt*s.err
-		burden += (max(over-l.risk(), 0) + (overloadWeight-1)*max(over-1, 0) + l.movePrice()*s.moved) * l.members[id].capacity
+		utilization := s.steady - doubt*s.stdErr
+		atRisk := max(utilization-l.risk(), 0)
+		overload := max(utilization-1, 0) // atRisk has counted it once already
+		burden += (atRisk + (overloadWeight-1)*overload + l.movePrice()*s.moved) * l.members[id].capacity
 	}
 	return burden
 }
