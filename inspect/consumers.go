@@ -14,58 +14,61 @@ import (
 // keepConsumers removes the groups that have neither a committed offset nor an assignment for topic.
 // The problems name the groups for which that could not be determined.
 func (in *Inspector) keepConsumers(ctx context.Context, topic string, groups map[string]*Group) []Problem {
-	l := &lagReader{in: in, groups: groups}
 	stepCtx, cancel := rpc.Step(ctx, rpc.Half)
-	l.readCommits(stepCtx)
+	commits, unread := in.readCommits(stepCtx, groups)
 	cancel()
-	unread := l.errors // one per group
-	l.errors = nil
-	_, ids := l.topics()
+
+	// Commits and assignments may have only the topic's ID.
+	_, ids := commits.topics(groups)
 	stepCtx, cancel = rpc.Step(ctx, rpc.Half)
 	found := in.cluster.Leaders(stepCtx, []string{topic}, ids)
 	cancel()
-	l.nameTopics(found)
+	commits.nameTopics(found)
+	aliases := topicAliases(topic, found)
+
+	var problems []Problem
 	if t := found.ByName[topic]; t != nil && t.Err != nil {
-		l.errors = append(l.errors, rpc.TopicProblem(topic, t.Err))
+		problems = append(problems, rpc.TopicProblem(topic, t.Err))
 	} else if found.Err != nil {
-		l.errors = append(l.errors, problem.From(found.Err, topic, fmt.Sprintf("find the topic %q", topic), fmt.Sprintf("DESCRIBE on the topic %q", topic)))
+		problems = append(problems, problem.From(found.Err, topic, fmt.Sprintf("find the topic %q", topic), fmt.Sprintf("DESCRIBE on the topic %q", topic)))
 	}
-	alias := topic // assignments use the ID if the name is missing
-	for id, name := range found.Names {
-		if name == topic {
-			alias = wire.TopicID(id)
-		}
-	}
+	ownsTopic := func(m Member) bool { return isAssigned(m, aliases...) }
 	for _, name := range wire.SortedKeys(groups) {
 		group := groups[name]
-		if l.hasCommitted(name, topic) || slices.ContainsFunc(group.Members, func(m Member) bool { return isAssigned(m, topic, alias) }) {
+		if commits.hasTopic(name, topic) || slices.ContainsFunc(group.Members, ownsTopic) {
 			continue
 		}
 		delete(groups, name)
-		consumes := cmp.Or(wire.OrEmpty(group.ProtocolType), wire.TypeConsumer) == wire.TypeConsumer
-		if consumes && slices.ContainsFunc(group.Members, func(m Member) bool { return m.Assigned == nil }) {
-			l.errors = append(l.errors, Problem{
+		if hasUnknownAssignments(group) {
+			problems = append(problems, Problem{
 				Code: CodeRebalancing, Target: name,
 				Message: fmt.Sprintf("cannot determine whether the group %q consumes the topic %q: its coordinator reports no assignments during a rebalance; try again after the rebalance", name, topic),
 			})
 		}
 	}
-	unread = slices.DeleteFunc(unread, func(p Problem) bool { return groups[p.Target] != nil }) // matched by assignment
-	return append(l.errors, unread...)
+
+	// Unread commits leave no doubt about a group that was kept for its assignments.
+	isKept := func(p Problem) bool { return groups[p.Target] != nil }
+	unread = slices.DeleteFunc(unread, isKept)
+	return append(problems, unread...)
 }
 
-// hasCommitted reports whether a group has a committed offset for topic.
-func (l *lagReader) hasCommitted(group, topic string) bool {
-	commits := l.commits[group].Value
-	if commits == nil {
-		return false
-	}
-	for _, committed := range commits.ByName[topic] {
-		if committed.Offset >= 0 || committed.Err != nil {
-			return true
+// topicAliases returns the topic's name, and the ID that assignments use if the name is missing.
+func topicAliases(topic string, found rpc.LeaderLookup) []string {
+	for id, name := range found.Names {
+		if name == topic {
+			return []string{topic, wire.TopicID(id)}
 		}
 	}
-	return false
+	return []string{topic}
+}
+
+// hasUnknownAssignments reports whether a member may own partitions that the coordinator did not report.
+// Groups of other protocols, such as Connect's, own none.
+func hasUnknownAssignments(group *Group) bool {
+	protocolType := cmp.Or(wire.OrEmpty(group.ProtocolType), wire.TypeConsumer)
+	isUnknown := func(m Member) bool { return m.Assigned == nil }
+	return protocolType == wire.TypeConsumer && slices.ContainsFunc(group.Members, isUnknown)
 }
 
 // isAssigned reports whether a member's current or target assignment includes the topic.

@@ -3,10 +3,8 @@ package inspect
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -181,7 +179,7 @@ func (l *GroupLag) add(row PartitionLag, failed bool) {
 type lagReader struct {
 	in      *Inspector
 	groups  map[string]*Group
-	commits map[string]rpc.GroupResult[*rpc.GroupCommits]
+	commits commitsByGroup
 
 	errors, warnings []Problem
 }
@@ -191,18 +189,18 @@ type lagReader struct {
 func (in *Inspector) addLags(ctx context.Context, groups map[string]*Group, ages, named bool) (errors, warnings []Problem) {
 	l := &lagReader{in: in, groups: groups}
 	stepCtx, cancel := rpc.Step(ctx, rpc.Half)
-	l.readCommits(stepCtx)
+	l.commits, l.errors = in.readCommits(stepCtx, groups)
 	cancel()
 	committedAt := time.Now()
 
-	names, ids := l.topics()
+	names, ids := l.commits.topics(groups)
 	stepCtx, cancel = rpc.Step(ctx, rpc.Half)
 	found := in.cluster.Leaders(stepCtx, names, ids)
 	cancel()
 	if found.Err != nil {
 		l.errors = append(l.errors, problem.From(found.Err, problem.Cluster, "read the partition leaders of the groups' topics", "DESCRIBE on the topics"))
 	}
-	l.nameTopics(found)
+	l.commits.nameTopics(found)
 
 	// Request each partition once, however many groups consume it.
 	wanted, counts := map[rpc.PartitionID]bool{}, make(map[string]int, len(groups))
@@ -237,140 +235,76 @@ func (in *Inspector) addLags(ctx context.Context, groups map[string]*Group, ages
 	return l.errors, l.warnings
 }
 
-// readCommits reads the committed offsets of all groups. Share groups use a separate API.
-func (l *lagReader) readCommits(ctx context.Context) {
-	at := make(map[string]int32, len(l.groups))
-	var share, others []string
-	for _, name := range wire.SortedKeys(l.groups) {
-		group := l.groups[name]
-		if group.Coordinator != nil {
-			at[name] = *group.Coordinator
-		}
-		if group.Type != nil && *group.Type == wire.TypeShare {
-			share = append(share, name)
-		} else {
-			others = append(others, name)
-		}
-	}
-	var ofShare map[string]rpc.GroupResult[*rpc.GroupCommits]
-	var wg sync.WaitGroup
-	wg.Go(func() { ofShare = l.in.cluster.ShareStarts(ctx, share, at) })
-	l.commits = l.in.cluster.Commits(ctx, others, at)
-	wg.Wait()
-	for name, commits := range ofShare {
-		l.commits[name] = commits
-	}
-	for _, name := range wire.SortedKeys(l.groups) {
-		if err := l.commits[name].Err; err != nil {
-			acl := fmt.Sprintf("DESCRIBE on the group %q", name)
-			if errors.Is(err, kerr.TopicAuthorizationFailed) {
-				acl = fmt.Sprintf("DESCRIBE on the topics of the group %q", name)
-			}
-			l.errors = append(l.errors, problem.From(err, name, fmt.Sprintf("read the committed offsets of the group %q", name), acl))
-		}
-	}
-}
-
-// topics returns the topics with committed offsets, and the members' subscribed and assigned
-// topics.
-func (l *lagReader) topics() ([]string, map[[16]byte]bool) {
-	names, ids := map[string]bool{}, map[[16]byte]bool{}
-	for name, group := range l.groups {
-		if commits := l.commits[name].Value; commits != nil {
-			for topic := range commits.ByName {
-				names[topic] = true
-			}
-			for id := range commits.ByID {
-				ids[id] = true
-			}
-		}
-		for i := range group.Members {
-			for _, topic := range group.Members[i].Topics {
-				names[topic] = true
-			}
-			for _, tp := range group.Members[i].Assigned {
-				names[tp.Topic] = true
-			}
-		}
-	}
-	return wire.SortedKeys(names), ids
-}
-
-// nameTopics resolves the topic IDs in the commits. Deleted topics are dropped, because they cannot
-// have lag. If the lookup failed, the commits count as unknown.
-func (l *lagReader) nameTopics(found rpc.LeaderLookup) {
-	for group, commits := range l.commits {
-		if commits.Value == nil {
-			continue
-		}
-		for id, of := range commits.Value.ByID {
-			if name := found.Names[id]; name != "" {
-				commits.Value.ByName[name] = of
-			}
-		}
-		if len(commits.Value.ByID) > 0 && found.Err != nil && commits.Err == nil {
-			commits.Err = found.Err
-			l.commits[group] = commits
-		}
-		commits.Value.ByID = nil
-	}
-}
-
-// rows calls each for every partition of a group, in order, with its committed offset.
+// rows calls each for every partition of a group, in order, with its committed offset. The group has a
+// partition if it subscribes to it, is assigned it, or has committed to it. No source covers the others:
+// there are no assignments during a rebalance, and an empty group has only commits.
 func (l *lagReader) rows(group *Group, topics map[string]*rpc.TopicLeaders, each func(PartitionLag, *rpc.CommittedOffset)) {
-	share := group.Type != nil && *group.Type == wire.TypeShare
-	owners := map[string]map[int32]*string{}
-	in := func(topic string) map[int32]*string {
-		if owners[topic] == nil {
-			owners[topic] = map[int32]*string{}
-		}
-		return owners[topic]
-	}
-	for i := range group.Members {
-		for _, topic := range group.Members[i].Topics {
-			if owners[topic] != nil {
-				continue // members usually share a subscription
-			}
-			of := in(topic)
-			if t := topics[topic]; t != nil {
-				for p := range t.Leaders {
-					of[int32(p)] = nil
-				}
-			}
-		}
-	}
-	for i := range group.Members {
-		m := &group.Members[i]
-		for _, tp := range m.Assigned {
-			of := in(tp.Topic)
-			for _, p := range tp.Partitions {
-				of[p] = nil
-				if !share {
-					of[p] = &m.ID
-				}
-			}
-		}
-	}
-	commits := l.commits[group.Group].Value
-	if commits != nil {
-		for topic, of := range commits.ByName {
-			for p, commit := range of {
-				if _, ok := in(topic)[p]; !ok && (commit.Offset >= 0 || commit.Err != nil) {
-					owners[topic][p] = nil
-				}
-			}
-		}
-	}
+	commits := l.commits.of(group.Group)
+	owners := partitionOwners{}
+	owners.addSubscribed(group.Members, topics)
+	owners.addCommitted(commits)
+	owners.addAssigned(group) // last, because only assignments name an owner
 	for _, topic := range wire.SortedKeys(owners) {
 		for _, p := range wire.SortedKeys(owners[topic]) {
 			row := PartitionLag{Topic: topic, Partition: p, Member: owners[topic][p]}
-			var committed *rpc.CommittedOffset
-			if commits != nil {
-				if commit, ok := commits.ByName[topic][p]; ok {
-					committed = &commit
-				}
+			if committed, ok := commits[topic][p]; ok {
+				each(row, new(committed))
+			} else {
+				each(row, nil)
 			}
-			each(row, committed)
+		}
+	}
+}
+
+// partitionOwners has the owner's member ID, or nil, by topic and partition.
+type partitionOwners map[string]map[int32]*string
+
+// ofTopic returns the owners in a topic, which it adds if necessary.
+func (o partitionOwners) ofTopic(topic string) map[int32]*string {
+	if o[topic] == nil {
+		o[topic] = map[int32]*string{}
+	}
+	return o[topic]
+}
+
+func (o partitionOwners) addSubscribed(members []Member, topics map[string]*rpc.TopicLeaders) {
+	for i := range members {
+		for _, topic := range members[i].Topics {
+			isAdded := o[topic] != nil // members usually share a subscription
+			if isAdded || topics[topic] == nil {
+				continue
+			}
+			owners := o.ofTopic(topic)
+			for p := range topics[topic].Leaders {
+				owners[int32(p)] = nil
+			}
+		}
+	}
+}
+
+func (o partitionOwners) addCommitted(commits map[string]map[int32]rpc.CommittedOffset) {
+	for topic, partitions := range commits {
+		owners := o.ofTopic(topic)
+		for p, committed := range partitions {
+			if mayBeCommitted(committed) {
+				owners[p] = nil
+			}
+		}
+	}
+}
+
+func (o partitionOwners) addAssigned(group *Group) {
+	for i := range group.Members {
+		m := &group.Members[i]
+		owner := &m.ID
+		if wire.OrEmpty(group.Type) == wire.TypeShare {
+			owner = nil // several members read each partition
+		}
+		for _, tp := range m.Assigned {
+			owners := o.ofTopic(tp.Topic)
+			for _, p := range tp.Partitions {
+				owners[p] = owner
+			}
 		}
 	}
 }

@@ -8,6 +8,16 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
+// A static member that returns within its session gets a new ID and its old partitions, without a rebalance
+// (KIP-345). A crash loop would therefore be missing from a history of rebalances, so each such restart is
+// recorded as a rebalance with inPlace set.
+//
+// The member requests a real rebalance if it is a groupkit leader, or its subscription has changed. Nobody joins
+// or leaves in that rebalance, so it would look unexplained without these links:
+//
+//	the restart   ── triggered ─► the rebalance   a finding about the restart explains both
+//	the rebalance ── restarted ─► the member      the evidence names it
+
 // addRestart records that static members returned with new IDs, without a rebalance.
 func (b rebalanceBuilder) addRestart(o Observation, before, after watch.Group) {
 	b.restarts = append(b.restarts, &rebalance{at: o.At, source: o.Source, before: before, after: after, inPlace: true})
@@ -35,23 +45,35 @@ func (b rebalanceBuilder) restartsFromEvents(from, to time.Time) {
 	}
 }
 
-// linkRestarts sets the static member that restarted shortly before each rebalance. A restarted member
-// requests a rebalance if it is a groupkit leader or its subscription changed.
+// linkRestarts links each rebalance with the restart that shortly preceded it.
 func (b rebalanceBuilder) linkRestarts() {
-	var restart *rebalance
+	var restart *rebalance // the latest
 	for _, r := range b.changes {
-		switch {
-		case r.inPlace:
+		if r.inPlace {
 			restart = r
-		case restart != nil && r.at.Sub(restart.at) <= followWithin:
-			isLeader := func(m watch.Member) bool { return restart.after.Leader != nil && *restart.after.Leader == m.ID }
-			likeliest := max(slices.IndexFunc(restart.joined, isLeader), 0)
-			r.restarted = &restart.joined[likeliest]
-			if restart.triggered == nil && r.isQuiet() {
-				restart.triggered = r
-			}
+			continue
+		}
+		followsRestart := restart != nil && r.at.Sub(restart.at) <= followWithin
+		if !followsRestart {
+			continue
+		}
+		r.restarted = likelyRequester(restart)
+		// A restart explains only one rebalance, and none that a join or leave explains.
+		if restart.triggered == nil && r.isQuiet() {
+			restart.triggered = r
 		}
 	}
+}
+
+// likelyRequester returns the leader if it is among the restarted members, and otherwise the first of them.
+func likelyRequester(restart *rebalance) *watch.Member {
+	leader := restart.after.Leader
+	for i, m := range restart.joined {
+		if leader != nil && *leader == m.ID {
+			return &restart.joined[i]
+		}
+	}
+	return &restart.joined[0]
 }
 
 func (d *departure) isStaticRestart() bool { return d.kind == departureReplaced }
@@ -60,13 +82,16 @@ func (d *departure) isStaticRestart() bool { return d.kind == departureReplaced 
 // the pace of deployments. No other member shows how many deployments there were.
 func isSoleMemberDeployed(all []*departure) bool {
 	isOther := func(d *departure) bool { return !d.isStaticRestart() || len(d.rebalance.before.Members) > 1 }
-	return !slices.ContainsFunc(all, isOther) && meanGap(all) >= betweenDeployments
+	hasDeploymentPace := meanGap(all) >= betweenDeployments
+	return hasDeploymentPace && !slices.ContainsFunc(all, isOther)
 }
 
 // outpacesDeployments reports whether a static member restarts too often for deployments, whatever
 // the other members do. Kubernetes restarts a crashing process about every five minutes.
 func outpacesDeployments(all []*departure) bool {
-	return len(all) > maxOrdinary && meanGap(all) < restartWithin && slices.ContainsFunc(all, (*departure).isStaticRestart)
+	needsExplanation := len(all) > maxOrdinary
+	hasCrashLoopPace := meanGap(all) < restartWithin
+	return needsExplanation && hasCrashLoopPace && slices.ContainsFunc(all, (*departure).isStaticRestart)
 }
 
 // addRestarts adds the restarts without a rebalance to the evidence of a [Fine] verdict. An instance
@@ -81,9 +106,9 @@ func addRestarts(h *history, verdict *finding) {
 		verdict.addEvidence(r.at, r.source, describeRestart(d))
 		instance := identityOf(d.member.MemberRef)
 		switch gap := r.at.Sub(latest[instance]); {
-		case gap < betweenDeployments:
+		case gap < betweenDeployments: // too soon for another deployment
 			verdict.limitConfidence(Possible)
-		case gap < restartWithin:
+		case gap < restartWithin: // fits both a deployment and Kubernetes' backoff
 			verdict.limitConfidence(Likely)
 		}
 		latest[instance] = r.at

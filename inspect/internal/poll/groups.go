@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/groupkit/groupkit/inspect/internal/progress"
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/inspect/watch"
@@ -26,42 +25,6 @@ const (
 	// watchBatch is the number of groups per request.
 	watchBatch = 1000
 )
-
-// watchedGroup is the polling state of one group.
-type watchedGroup struct {
-	// named is set if the caller named the group, which is then polled even if no broker lists it.
-	named bool
-	// lister is the broker that last listed the group, valid if listed is set. It stands in for the
-	// coordinator if __consumer_offsets is hidden.
-	lister int32
-	listed bool
-	// groupType is empty while unknown. tried then counts the types ruled out.
-	groupType string
-	tried     int
-	// rejections counts coordinator errors from the leader of the group's partition, and found is
-	// the coordinator that a lookup returned. Kafka-compatible servers may place groups
-	// differently.
-	rejections int
-	found      *int32
-	// appeared is set if the group was missing from an earlier listing of its coordinator.
-	appeared bool
-	// hidden is set if DESCRIBE on the group is denied, which is not transient.
-	hidden bool
-	// topics are the members' subscribed and assigned topics at the last poll.
-	topics []string
-	// assigned has the members' partitions at assignedAt, when the group was last stable. It is
-	// replaced, never modified.
-	assigned   rpc.PartitionSet
-	assignedAt time.Time
-}
-
-// setAssigned records a generation. A group without members keeps its last assignment for a while,
-// because the members of a crash loop are rarely there when the lag is polled.
-func (g *watchedGroup) setAssigned(members []watch.Member) {
-	if len(members) > 0 || time.Since(g.assignedAt) > progress.Abandoned {
-		g.assigned, g.assignedAt = Assigned(members), time.Now()
-	}
-}
 
 // watchCoordinators runs a coordinatorWatch for each live broker.
 func (w *watcher) watchCoordinators(ctx context.Context) {
@@ -129,7 +92,8 @@ func (c *coordinatorWatch) run(ctx context.Context) {
 	c.failing = map[string]bool{}
 	c.log = logTail{watcher: c.watcher, node: c.node, failing: map[string]bool{}}
 	var searched, described time.Time
-	interval := time.Duration(0)
+	// The log shows changes as they happen, so groups are described less often while it is tailed.
+	reliesOnLog := false
 	for began := time.Now(); ; began = time.Now() {
 		if !c.mustList() {
 			c.clearFailure(ctx, kindList)
@@ -141,27 +105,14 @@ func (c *coordinatorWatch) run(ctx context.Context) {
 			c.search(ctx)
 		}
 		c.log.begin(ctx)
-		if time.Since(described) >= interval {
+		if !reliesOnLog || time.Since(described) >= describeInterval {
 			described = time.Now()
-			for _, groupType := range rpc.GroupTypes() {
-				all := true
-				for batch := range slices.Chunk(c.groupsOf(groupType), watchBatch) {
-					if !c.describe(ctx, groupType, batch) {
-						all = false
-					}
-				}
-				if all {
-					c.clearFailure(ctx, groupType)
-				}
-			}
+			c.describeAll(ctx)
 			c.findRejected(ctx)
 		}
 		// The differ reports a group only after its log has been read.
-		read := c.log.poll(ctx, interval > 0)
-		interval = 0
-		if read && !c.isProbing() {
-			interval = describeInterval
-		}
+		hasRead := c.log.poll(ctx, reliesOnLog)
+		reliesOnLog = hasRead && !c.isProbing()
 		if !xtime.Sleep(ctx, time.Until(began.Add(pollInterval))) {
 			return
 		}
@@ -173,7 +124,7 @@ func (c *coordinatorWatch) isProbing() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for name, group := range c.names {
-		if group.groupType == "" && !group.hidden && group.tried < len(rpc.GroupTypes()) && c.coordinates(name, group) {
+		if group.isProbing() && c.coordinates(name, group) {
 			return true
 		}
 	}
@@ -219,7 +170,7 @@ func (c *coordinatorWatch) processList(resp *kmsg.ListGroupsResponse, at time.Ti
 		}
 		group.lister, group.listed = c.node, true
 		if t := rpc.TypeOf(resp.Version, g.GroupType); t != group.groupType && slices.Contains(rpc.GroupTypes(), t) {
-			group.groupType, group.tried = t, 0
+			group.setType(t)
 		}
 	}
 }
@@ -231,16 +182,27 @@ func (c *coordinatorWatch) groupsOf(groupType string) []string {
 	defer c.mu.Unlock()
 	var groups []string
 	for name, group := range c.names {
-		wanted := group.groupType
-		if wanted == "" {
-			wanted = rpc.GroupTypes()[group.tried%len(rpc.GroupTypes())]
-		}
-		if wanted == groupType && c.coordinates(name, group) {
+		if group.typeToDescribe() == groupType && c.coordinates(name, group) {
 			groups = append(groups, name)
 		}
 	}
 	slices.Sort(groups)
 	return groups
+}
+
+// describeAll polls this broker's groups. It takes the types in a probe's order, so one call can complete a probe.
+func (c *coordinatorWatch) describeAll(ctx context.Context) {
+	for _, groupType := range rpc.GroupTypes() {
+		failed := false
+		for batch := range slices.Chunk(c.groupsOf(groupType), watchBatch) {
+			if !c.describe(ctx, groupType, batch) {
+				failed = true
+			}
+		}
+		if !failed {
+			c.clearFailure(ctx, groupType)
+		}
+	}
 }
 
 // describe polls groups as the given type, and returns false if the request failed.
@@ -249,16 +211,19 @@ func (c *coordinatorWatch) describe(ctx context.Context, groupType string, group
 	resp, at, err := sendLimited[kmsg.Response](ctx, c.watcher, c.node, true, pollTimeout, req)
 	if err != nil {
 		err = c.checkUnsupported(ctx, c.node, req.Key(), err)
-		if !errors.Is(err, kerr.UnsupportedVersion) {
-			c.fail(ctx, groupType, at, problem.From(err, "", fmt.Sprintf("describe the groups of broker %d", c.node), "DESCRIBE on each group"))
-			return false
-		}
+	}
+	lacksType := errors.Is(err, kerr.UnsupportedVersion)
+	if err != nil && !lacksType {
+		c.fail(ctx, groupType, at, problem.From(err, "", fmt.Sprintf("describe the groups of broker %d", c.node), "DESCRIBE on each group"))
+		return false
 	}
 	snapshot := watch.GroupsLook{At: at, Answered: time.Now(), Node: c.node}
-	responded := map[string]bool{}
-	if err == nil {
+	if lacksType {
+		for _, name := range groups {
+			c.ruleOutType(name, &snapshot)
+		}
+	} else {
 		for _, d := range c.Descriptions(resp) {
-			responded[d.Name] = true
 			switch {
 			case d.Err == nil:
 				c.confirmType(d.Name, groupType, &snapshot, d.Group)
@@ -271,11 +236,6 @@ func (c *coordinatorWatch) describe(ctx context.Context, groupType string, group
 				c.hide(d.Name, p.Code == problem.NotAuthorized)
 				c.failed(ctx, subject{part: partGroup + d.Name}, at, p)
 			}
-		}
-	}
-	for _, name := range groups {
-		if err != nil && !responded[name] {
-			c.ruleOutType(name, &snapshot) // the broker does not support this type
 		}
 	}
 	c.send(ctx, func(d *watch.Differ) []watch.Event {
@@ -308,8 +268,7 @@ func (c *coordinatorWatch) confirmType(name, groupType string, snapshot *watch.G
 	if known == nil {
 		return // not requested
 	}
-	known.groupType = groupType
-	known.tried = 0
+	known.setType(groupType)
 	known.rejections = 0
 	known.hidden = false
 	known.topics = topicsOfMembers(group.Members)
@@ -336,11 +295,11 @@ func (c *coordinatorWatch) ruleOutType(name string, snapshot *watch.GroupsLook) 
 	}
 	known.hidden = false
 	if known.groupType != "" {
-		known.groupType, known.tried = "", 0
+		known.setType("") // deleted or converted
 		return
 	}
-	known.tried++
-	if known.tried%len(rpc.GroupTypes()) != 0 {
+	allRuledOut := known.probe.ruleOut()
+	if !allRuledOut {
 		return
 	}
 	snapshot.Absent = append(snapshot.Absent, name)
