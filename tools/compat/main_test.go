@@ -56,6 +56,7 @@ func refactored(t *testing.T, skips string) config {
 	write("assign/limit_test.go", releasedTests)
 	write("assign/internal/gone/gone.go", "package gone\ntype T struct{}")
 	write("internal/testutil/helper/helper.go", "package helper\nfunc Help() {}")
+	write("CHANGELOG.md", releasedChangelog)
 	git("init")
 	git("add", ".")
 	git("-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "-m", "release")

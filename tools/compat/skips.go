@@ -88,12 +88,12 @@ func (s skip) validate(root string, old *release) error {
 	if quote == nil {
 		return fmt.Errorf("invalid reason for the kind %s: give the sentence of %s that announces the change, in double quotes", s.kind, changelog.File)
 	}
-	unreleased, err := changelog.Unreleased(root)
+	changes, err := changelog.Since(root, old.dir)
 	if err != nil {
 		return err
 	}
-	if !unreleased.Contain(quote[1]) {
-		return fmt.Errorf("%s has no sentence %s under Unreleased: announce the change, and quote the whole sentence", changelog.File, s.reason)
+	if !changes.Contain(quote[1]) {
+		return fmt.Errorf("%s has no sentence %s since the release: announce the change under Unreleased, and quote the whole sentence", changelog.File, s.reason)
 	}
 	return nil
 }

@@ -22,6 +22,8 @@ const sampleChangelog = `# Changelog
 - Limit returns 1.
 `
 
+const releasedChangelog = "# Changelog\n\n## Unreleased\n\n## 0.1.0 - 2026-01-01\n\n- Limit returns 1.\n"
+
 func TestSkipsOfBehaviorQuoteTheChangelog(t *testing.T) {
 	const notFound = "skips.txt:1: CHANGELOG.md has no sentence"
 	for _, c := range []struct{ name, entry, wantErr string }{
@@ -44,7 +46,7 @@ func TestSkipsOfBehaviorQuoteTheChangelog(t *testing.T) {
 		{"unknown kind", `corrected-rule: "Limit returns 2."`, "invalid entry"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			err := readEntry(t, sampleChangelog, c.entry)
+			err := readEntry(t, releasedChangelog, sampleChangelog, c.entry)
 			if err == nil && c.wantErr == "" {
 				return
 			}
@@ -55,24 +57,33 @@ func TestSkipsOfBehaviorQuoteTheChangelog(t *testing.T) {
 	}
 }
 
-func TestSkipsOfBehaviorNeedTheUnreleasedSection(t *testing.T) {
-	err := readEntry(t, strings.ReplaceAll(sampleChangelog, "Unreleased", "0.2.0"), `announced: "Limit returns 2."`)
-	if want := `no section Unreleased`; err == nil || !strings.Contains(err.Error(), want) {
-		t.Errorf("got error %v, want %q", err, want)
+func TestSkipsHoldUntilTheirReleaseIsTheBaseline(t *testing.T) {
+	const entry = `announced: "Limit returns 2."`
+	atTag := strings.Replace(sampleChangelog, "## Unreleased", "## Unreleased\n\n## 0.2.0 - 2026-02-01", 1)
+	if err := readEntry(t, releasedChangelog, atTag, entry); err != nil {
+		t.Errorf("at the next release's tag: got error %v, want nil", err)
+	}
+	for name, baseline := range map[string]string{"tagged": atTag, "untagged": sampleChangelog} {
+		err := readEntry(t, baseline, atTag, entry)
+		if want := "has no sentence"; err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s baseline with the change: got error %v, want %q", name, err, want)
+		}
 	}
 }
 
 // readEntry reads a skip list with one entry, which is given from its kind on.
-func readEntry(t *testing.T, changelog, entry string) error {
+func readEntry(t *testing.T, oldChangelog, changelog, entry string) error {
 	root := t.TempDir()
+	oldRoot := t.TempDir()
 	err := errors.Join(
+		writeFile(filepath.Join(oldRoot, "CHANGELOG.md"), []byte(oldChangelog), 0o644),
 		writeFile(filepath.Join(root, "CHANGELOG.md"), []byte(changelog), 0o644),
 		writeFile(filepath.Join(root, skipFile), []byte("assign TestChanged "+entry), 0o644),
 	)
 	if err != nil {
 		t.Fatal(err)
 	}
-	old := &release{sources: map[string]string{"assign/limit_test.go": releasedTests}}
+	old := &release{dir: oldRoot, sources: map[string]string{"assign/limit_test.go": releasedTests}}
 	_, err = readSkips(root, old)
 	return err
 }

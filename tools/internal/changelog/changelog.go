@@ -2,7 +2,6 @@
 package changelog
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -14,6 +13,7 @@ import (
 const File = "CHANGELOG.md"
 
 var (
+	versionHeading = regexp.MustCompile(`(?m)^## .*`)
 	// blockBreak matches a heading, a blank line, or the marker of a list item.
 	blockBreak = regexp.MustCompile(`(?m)^(#+ .*|[ \t\r]*$|[ \t]*[-*] )`)
 	link       = regexp.MustCompile(`\[([^\[\]]*)\]\([^)]*\)`)
@@ -28,18 +28,31 @@ func All(root string) (Changes, error) {
 	return parse(string(text)), err
 }
 
-// Unreleased ignores the sections of releases, which cannot announce a later change.
-func Unreleased(root string) (Changes, error) {
+// Since reads the changes that were made after the release whose source tree is in the directory release.
+// The sections that the release already had cannot announce such a change. They are counted instead of
+// matched by name, because an untagged release still calls its own section Unreleased.
+func Since(root, release string) (Changes, error) {
+	current, err := sections(root)
+	if err != nil {
+		return nil, err
+	}
+	released, err := sections(release)
+	if err != nil {
+		return nil, err
+	}
+	added := max(len(current)-len(released), 0)
+	return parse(strings.Join(current[:added], "\n\n")), nil
+}
+
+// sections returns the text of each version that has changes, newest first.
+func sections(root string) ([]string, error) {
 	text, err := os.ReadFile(filepath.Join(root, File))
 	if err != nil {
 		return nil, err
 	}
-	_, section, found := strings.Cut(string(text), "\n## Unreleased")
-	if !found {
-		return nil, fmt.Errorf("%s has no section Unreleased: add it, and announce the change there", File)
-	}
-	section, _, _ = strings.Cut(section, "\n## ")
-	return parse(section), nil
+	versions := versionHeading.Split(string(text), -1)[1:]
+	isEmpty := func(section string) bool { return strings.Join(parse(section), "") == "" }
+	return slices.DeleteFunc(versions, isEmpty), nil
 }
 
 func parse(markdown string) Changes {
