@@ -188,6 +188,9 @@ func (h *Host) leads(lead func(context.Context, member.Term) error) func(context
 // errDeferred makes a scenario's handler return nil to the member, although its records do not count as handled yet.
 var errDeferred = errors.New("the records are deferred")
 
+// errSwallowed makes a scenario's handler return nil to the member, although it has not handled its records.
+var errSwallowed = errors.New("the cancellation is swallowed")
+
 // handles wraps a handler with the checks of ownership, commits and key order.
 func (h *Host) handles(group string, handler member.Handler) member.Handler {
 	return func(ctx context.Context, records []*kgo.Record) error {
@@ -208,6 +211,9 @@ func (h *Host) handles(group string, handler member.Handler) member.Handler {
 			h.c.ledger.handled(group, records)
 		}
 		end(err == nil)
+		if errors.Is(err, errSwallowed) {
+			return nil
+		}
 		return err
 	}
 }

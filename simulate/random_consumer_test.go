@@ -128,6 +128,9 @@ func (w *randomRun) run(p *runProcess) {
 		if err == nil && ctx.Err() == nil {
 			p.succeeded.Store(true)
 		}
+		if err != nil && p.swallows(ctx, records) {
+			return errSwallowed
+		}
 		return err
 	})
 	p.member, p.client, p.leading, p.close = m, m.Client(), m.Leading, m.Close
@@ -190,7 +193,7 @@ func (w *randomRun) work(ctx context.Context, p *runProcess, records []*kgo.Reco
 	if err := w.poison(records); err != nil {
 		return err
 	}
-	if err := Work(w.workTime(p))(ctx, records); err != nil {
+	if err := Work(w.workTime(p))(p.workContext(ctx), records); err != nil {
 		return err
 	}
 	if (w.byKey || w.deadLetters) && w.roll(20) == 0 {

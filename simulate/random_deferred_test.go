@@ -179,6 +179,9 @@ func (w *randomRun) write(ctx context.Context, p *runProcess, records []*kgo.Rec
 		}
 		w.settle(p, r, err)
 	}
+	if err != nil && p.swallows(ctx, records) {
+		return nil
+	}
 	return err
 }
 

@@ -38,6 +38,7 @@ type processConfig struct {
 	startup  startup
 	tuning   tuning
 	deferral deferral
+	onCancel reaction
 
 	priority int32
 	observer bool
@@ -89,6 +90,7 @@ func (w *randomRun) newConfig() (config processConfig) {
 		config.fansOut = w.forwards && w.styles.IntN(2) == 0
 		config.stateful = w.stored || w.partitions && w.roll(4) > 0
 		config.deferral = w.drawDeferral(config.stateful)
+		config.onCancel = w.drawReaction(config)
 		if config.stateful {
 			config.startup = w.drawStartup(config)
 		}

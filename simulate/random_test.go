@@ -68,6 +68,7 @@ type randomRun struct {
 
 	// Only the run's goroutine changes these fields.
 	styles       *rand.Rand // draws handler styles, without affecting the faults of a seed
+	reactions    *rand.Rand // likewise
 	processes    []*runProcess
 	started      int
 	last         *runProcess // the target of the last step
@@ -153,7 +154,7 @@ func TestRandomizedRun(t *testing.T) {
 		c.tokensPerHost = selected.clocks && load.kind == "Elect"
 		w = &randomRun{
 			pace: pace, t: t, c: c, workload: load, selection: selected, health: newLeaderHealth(c, pace),
-			random: rand.New(rand.NewPCG(*seed, 0)), styles: rand.New(rand.NewPCG(*seed, 2)),
+			random: rand.New(rand.NewPCG(*seed, 0)), styles: rand.New(rand.NewPCG(*seed, 2)), reactions: rand.New(rand.NewPCG(*seed, 11)),
 			noticed: map[string]int32{}, timedOut: map[string]bool{}, offsets: offsetStore{next: map[place]int64{}},
 			conversions: &conversions{c: c, session: pace.session, classic: map[string]assignments{}},
 		}
