@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -19,6 +20,10 @@ const (
 	programsPackage = "./member/released/random"
 	unreleasedFile  = "unreleased_test.go"
 )
+
+// trustingNil lists the releases that lose records if a canceled handler returns nil. With them, such a loss is
+// measured. With any other version, it fails the run.
+var trustingNil = []string{"153a1e2", "59eaf87", "b3276e33", "55ba338f", "be254bb6", "aacd1e87", "fc8c733c", "64e7f8d4"}
 
 // A version is the programs, built against a release or the checkout.
 type version struct {
@@ -47,7 +52,11 @@ func build(ctx context.Context, root, scratch, name string) (version, error) {
 	if err != nil {
 		return version{}, fmt.Errorf("building the programs against %s: %w", name, err)
 	}
-	run := func(seed, repeat int) (result, error) { return runProgram(ctx, binary, seed, repeat) }
+	var flags []string
+	if slices.Contains(trustingNil, name) {
+		flags = append(flags, "-trusts-nil")
+	}
+	run := func(seed, repeat int) (result, error) { return runProgram(ctx, binary, seed, repeat, flags...) }
 	return version{name: name, run: run}, nil
 }
 
@@ -73,8 +82,9 @@ func unpack(ctx context.Context, root, release, dir string) error {
 	return command(ctx, "tar", "-xzf", archive, "-C", dir)
 }
 
-func runProgram(ctx context.Context, binary string, seed, repeat int) (result, error) {
+func runProgram(ctx context.Context, binary string, seed, repeat int, flags ...string) (result, error) {
 	cmd := exec.CommandContext(ctx, binary, "-test.run=^TestProgram$", "-test.cpu=1", "-test.timeout=5m", "-seed", strconv.Itoa(seed), "-repeat", strconv.Itoa(repeat))
+	cmd.Args = append(cmd.Args, flags...)
 	output, err := outputOf(cmd)
 	if err != nil {
 		return result{}, err

@@ -67,10 +67,13 @@ func (r *run) trails() []trail {
 // audit checks and measures a run whose members have stopped.
 func (r *run) audit() result {
 	trails := r.trails()
-	for id, trail := range trails {
-		r.checkCommit(row(id), trail)
+	mayLoseRows := *trustsNilFlag && r.hidesCancellation()
+	if !mayLoseRows {
+		for id, trail := range trails {
+			r.checkCommit(row(id), trail)
+		}
+		r.checkOrder(trails)
 	}
-	r.checkOrder(trails)
 	return result{Traits: r.traits(), Measures: r.measure(trails)}
 }
 

@@ -83,7 +83,7 @@ func (c *consumer) run(ctx context.Context, m *member.Member) error {
 }
 
 func (c *consumer) handler(m *member.Member) member.Handler {
-	toSink := member.Sink(member.SinkConfig{MaxRecords: c.maxBatch}, c.store.write)
+	toSink := member.Sink(member.SinkConfig{MaxRecords: c.maxBatch}, c.write)
 	switch c.style {
 	case sink:
 		return toSink
@@ -93,21 +93,55 @@ func (c *consumer) handler(m *member.Member) member.Handler {
 		return c.wrap(func(ctx context.Context, records []*kgo.Record) error {
 			return toSink(ctx, slices.DeleteFunc(records, func(r *kgo.Record) bool { return c.filters(rowOf(r)) }))
 		})
+	case loop:
+		return c.wrap(c.writeInLoop)
 	case each:
-		return member.Each(c.store.writeOne)
+		return member.Each(c.writeOne)
 	case checkpointed, flushed, summarized:
 		return c.wrap(c.writeAndFinish)
 	case deferred:
 		return c.wrap(c.writeLater)
 	case forwarding:
 		return member.Each(func(ctx context.Context, r *kgo.Record) error {
-			if err := c.store.writeOne(ctx, r); err != nil {
+			if err := c.writeOne(ctx, r); err != nil {
 				return err
 			}
 			return m.Produce(ctx, &kgo.Record{Topic: "out", Value: r.Value})
 		})
 	}
-	return c.wrap(c.store.write)
+	return c.wrap(c.write)
+}
+
+// write writes to the store, with the program's reaction to a cancellation.
+func (c *consumer) write(ctx context.Context, records []*kgo.Record) error {
+	c.background.Add(1) // the member may abandon the call
+	defer c.background.Done()
+	if c.onCancel == ignores {
+		ctx = context.WithoutCancel(ctx)
+	}
+	err := c.store.write(ctx, records)
+	if c.hidesCancellation() {
+		return nil
+	}
+	return err
+}
+
+func (c *consumer) writeOne(ctx context.Context, r *kgo.Record) error {
+	return c.write(ctx, []*kgo.Record{r})
+}
+
+func (c *consumer) writeInLoop(ctx context.Context, records []*kgo.Record) error {
+	c.background.Add(1) // also between its writes
+	defer c.background.Done()
+	for _, r := range records {
+		if c.onCancel == returnsNil && ctx.Err() != nil {
+			return nil
+		}
+		if err := c.writeOne(ctx, r); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (c *consumer) filters(r row) bool { return c.style == filteredSink && r%7 == 0 }
@@ -126,7 +160,7 @@ func (c *consumer) wrap(next member.Handler) member.Handler {
 }
 
 func (c *consumer) writeAndFinish(ctx context.Context, records []*kgo.Record) error {
-	if err := member.Each(c.store.writeOne)(ctx, records); err != nil {
+	if err := member.Each(c.writeOne)(ctx, records); err != nil {
 		if c.joinsError {
 			return errors.Join(err, errors.New("no checkpoint was saved"))
 		}
@@ -152,7 +186,7 @@ func (c *consumer) countTenants(records []*kgo.Record) int {
 
 func (c *consumer) writeLater(ctx context.Context, records []*kgo.Record) error {
 	ack := member.Defer(ctx)
-	c.background.Go(func() { ack.Done(c.store.write(ack.Context(), records)) })
+	c.background.Go(func() { ack.Done(c.write(ack.Context(), records)) })
 	return nil
 }
 

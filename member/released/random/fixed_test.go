@@ -37,5 +37,9 @@ func programOf(seed uint64) program {
 	if p, ok := fixedPrograms[seed]; ok {
 		return p
 	}
-	return draw(rand.New(rand.NewPCG(seed, 0)))
+	r := rand.New(rand.NewPCG(seed, 0))
+	if seed%10 == 0 {
+		return drawCanceled(r)
+	}
+	return draw(r)
 }

@@ -15,6 +15,7 @@ const (
 	filteredSink style = "filtered-sink"
 	timedSink    style = "timed-sink" // behind a wrapper with a timeout
 	batch        style = "batch"
+	loop         style = "loop" // a batch handler that writes one record at a time
 	each         style = "each"
 	checkpointed style = "checkpointed-each" // its wrapper takes a fixed time
 	flushed      style = "flushed-each"      // its wrapper takes time for each record
@@ -52,6 +53,17 @@ const (
 	flaky       fault = "flaky"         // a fifth of the writes fail
 	sizeLimit   fault = "size-limit"    // 80 rows per write
 	slowdowns   fault = "slowdowns"     // everything takes four times as long for half of the time
+	hang        fault = "hang"          // writes wait for hangTime, from just before the change
+)
+
+// A reaction is what user code does when its context is canceled.
+type reaction string
+
+const (
+	returnsError reaction = ""
+	returnsNil   reaction = "returns-nil"
+	continues    reaction = "continues" // it logs the error, and tries the remaining records
+	ignores      reaction = "ignores"   // it finishes its work
 )
 
 // A change happens to the group while it consumes.
@@ -74,6 +86,7 @@ type program struct {
 	maxBatch   int
 	batchWait  time.Duration
 	tenants    int // of a summarized Each
+	onCancel   reaction
 
 	policy       policy
 	retryTopic   bool
@@ -90,6 +103,7 @@ type program struct {
 	faults        []fault
 	outageTime    time.Duration
 	outageAt      time.Duration
+	hangTime      time.Duration
 	quotaInterval time.Duration
 	latency       time.Duration
 }
@@ -144,6 +158,31 @@ func draw(r *rand.Rand) program {
 	return p
 }
 
+// drawCanceled returns a program whose calls outlast a drain, and that does not report the cancellation. It has no
+// other errors, which it would swallow too.
+func drawCanceled(r *rand.Rand) program {
+	p := program{
+		style:      pick(r, loop, loop, batch, each, checkpointed, sink, deferred, forwarding),
+		onCancel:   pick(r, returnsNil, continues, ignores),
+		maxBatch:   pick(r, 50, 1000),
+		policy:     pick(r, skipAll, stopMember),
+		attempts:   1,
+		partitions: pick(r, 1, 6),
+		live:       pick(r, true, false),
+		change:     pick(r, join, deploy, restart),
+		changeAt:   5 * time.Second,
+		faults:     []fault{hang},
+		hangTime:   pick(r, 20*time.Second, 30*time.Second),
+		latency:    pick(r, 10*time.Millisecond, 20*time.Millisecond),
+	}
+	p.byKey = r.IntN(5) == 0
+	allowsState := !p.usesSink() && !p.byKey
+	p.stateful = allowsState && r.IntN(5) == 0
+	return p
+}
+
+func (p program) hidesCancellation() bool { return p.onCancel == returnsNil || p.onCancel == continues }
+
 func (p program) usesSink() bool {
 	return p.style == sink || p.style == filteredSink || p.style == timedSink
 }
@@ -154,7 +193,7 @@ func (p program) has(f fault) bool { return slices.Contains(p.faults, f) }
 func (p program) traits() []string {
 	traits := slices.Concat(
 		trait("style", p.style), trait("by-key", p.byKey), trait("stateful", p.stateful), trait("timeout", p.timeout), trait("joins-error", p.joinsError),
-		trait("batch", p.maxBatch), trait("batch-wait", p.batchWait), trait("tenants", p.tenants),
+		trait("batch", p.maxBatch), trait("batch-wait", p.batchWait), trait("tenants", p.tenants), trait("on-cancel", p.onCancel),
 		trait("policy", p.policy), trait("retry-topic", p.retryTopic), trait("attempts", p.attempts), trait("backoff", p.backoff),
 		trait("concurrency", p.concurrency), trait("stall", p.stallTimeout),
 		trait("partitions", p.partitions), trait("live", p.live), trait("change", p.change), trait("latency", p.latency), trait("quota", p.quotaInterval),

@@ -50,15 +50,15 @@ func (s *store) work(ctx context.Context, d time.Duration) error {
 	if s.has(slowdowns) && time.Since(s.began)%(20*time.Second) >= 10*time.Second {
 		d *= 4
 	}
+	sinceHang := time.Since(s.began) - (s.changeAt - time.Second)
+	if s.has(hang) && sinceHang >= 0 {
+		d = max(d, s.hangTime-sinceHang)
+	}
 	select {
 	case <-time.After(d):
 	case <-ctx.Done():
 	}
 	return ctx.Err()
-}
-
-func (s *store) writeOne(ctx context.Context, r *kgo.Record) error {
-	return s.write(ctx, []*kgo.Record{r})
 }
 
 func (s *store) write(ctx context.Context, records []*kgo.Record) error {

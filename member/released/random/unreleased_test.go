@@ -36,3 +36,17 @@ func TestUnavailableCostsNoRecordInRandomPrograms(t *testing.T) {
 		})
 	}
 }
+
+func TestCanceledCallsLoseNoRecordInRandomPrograms(t *testing.T) {
+	for seed := range uint64(randomtest.Size(1, 12)) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			random := rand.New(rand.NewPCG(seed, 2))
+			measures := execute(t, drawCanceled(random), random, nil).Measures
+			for _, name := range []string{"skipped", "ended"} {
+				if measures[name] != 0 {
+					t.Errorf("%s: got %d, want 0", name, measures[name])
+				}
+			}
+		})
+	}
+}
