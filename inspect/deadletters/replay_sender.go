@@ -184,7 +184,7 @@ type rejectedError struct {
 func (e *rejectedError) Error() string {
 	at := fmt.Sprintf("%d:%d", e.partition, e.offset)
 	if sideclient.IsTooLarge(e.cause) {
-		return fmt.Sprintf("the dead-letter record at %s is too large for topic %q; raise the topic's max.message.bytes and repeat the replay, or resume without the record by adding --skip %s", at, e.to, at)
+		return fmt.Sprintf("the dead-letter record at %s is too large for topic %q; %s and repeat the replay, or resume without the record by adding --skip %s", at, e.to, sideclient.RejectionAdvice(e.cause), at)
 	}
 	return fmt.Sprintf("topic %q rejects the dead-letter record at %s as invalid, as a compacted topic does without a key; resume without the record by adding --skip %s", e.to, at, at)
 }

@@ -87,10 +87,11 @@ func (w *Writer) Write(ctx context.Context, records ...*kgo.Record) (written int
 	if len(records) > 1 {
 		m = flushed
 	}
+	isLarge := func(r *kgo.Record) bool { return exceedsBatch(w.user, r) }
 	for written < len(records) {
 		rest := records[written:]
 		errs := []error{kerr.MessageTooLarge}
-		if large := slices.IndexFunc(rest, w.exceedsBatch); large < 0 {
+		if large := slices.IndexFunc(rest, isLarge); large < 0 {
 			errs = w.produce(ctx, m, rest)
 		} else if large > 0 {
 			errs = w.produce(ctx, m, rest[:large])
@@ -118,17 +119,6 @@ func (w *Writer) WriteApart(ctx context.Context, r *kgo.Record) error {
 		return ctx.Err()
 	}
 	return w.produce(ctx, apart, []*kgo.Record{r})[0]
-}
-
-// exceedsBatch reports whether kgo may reject the record without sending it.
-func (w *Writer) exceedsBatch(r *kgo.Record) bool {
-	const batchOverhead, headerOverhead = 128, 10
-	size := batchOverhead + len(r.Key) + len(r.Value)
-	for _, h := range r.Headers {
-		size += headerOverhead + len(h.Key) + len(h.Value)
-	}
-	limit, ok := w.user.OptValue(kgo.ProducerBatchMaxBytesFn).(func(string) int32)
-	return ok && size > int(limit(r.Topic))
 }
 
 // writeAlone writes a record in its own batch. It tries the user's compression first, and then

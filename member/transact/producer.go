@@ -142,7 +142,7 @@ func (p *producer) write(ctx context.Context, output []*kgo.Record) (n int, fail
 			p.run.writeBytes.Store(bytes / 2)
 			return 0, err
 		case slices.ContainsFunc(rejections, func(rejection error) bool { return errors.Is(err, rejection) }):
-			return 0, fmt.Errorf("%w: %w", errRejected, err)
+			return 0, fmt.Errorf("%w: %w", errRejected, sideclient.ExplainRejection(p.client, result.Record, err))
 		}
 		failed = cmp.Or(failed, err)
 	}

@@ -207,7 +207,7 @@ func (s *pendingState) factsLocked() blocked.Pending {
 		facts.Err = unownedError(h.Work.topic, errors.New("the brokers have not acknowledged it"))
 	default:
 		facts.Kind = blocked.PendingOutput
-		facts.Err = fmt.Errorf("%w by topic %q; check its brokers, and that it exists", errUnacknowledged, h.Work.topic)
+		facts.Err = fmt.Errorf("%w by topic %q; check its brokers, and that it exists and has enough in-sync replicas", errUnacknowledged, h.Work.topic)
 	}
 	return facts
 }

@@ -112,11 +112,20 @@ func isCapped(err error) bool {
 	return errors.Is(err, kerr.PolicyViolation) || errors.Is(err, kerr.InvalidConfig)
 }
 
-func createAdvice(refused error) string {
-	if isCapped(refused) {
-		return "have the brokers allow its configs, such as a retention of 7 days"
+// createAdvice says what to do about a retry topic of source that the brokers refuse to create.
+func createAdvice(source string, refused error) string {
+	create := fmt.Sprintf("create it with as many partitions as topic %q", source)
+	switch {
+	case errors.Is(refused, kerr.InvalidTopicException): // for example, it collides with another topic
+		return "choose another Config.RetrySuffix"
+	case errors.Is(refused, kerr.InvalidReplicationFactor):
+		return create + " and fewer replicas, or start as many brokers as that topic has replicas"
+	case isCapped(refused):
+		return create + ", or have the brokers allow its configs (such as a retention of 7 days), partitions and replicas"
+	case request.IsDenied(refused):
+		return create + ", or grant the principal CREATE on it"
 	}
-	return "grant the principal CREATE on it"
+	return create + ", or resolve the brokers' error"
 }
 
 // limits are the configs of a retry topic that managed services cap.

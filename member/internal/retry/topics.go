@@ -191,7 +191,7 @@ func (w *Writer) createTopics(ctx context.Context) (topicCheck, error) {
 				found.pending = true
 				continue
 			}
-			found.problems[retry.Name] = fmt.Errorf("retry topic %q does not exist and cannot be created; create it with as many partitions as topic %q, or %s: %w", retry.Name, retry.Source, createAdvice(refused), refused)
+			found.problems[retry.Name] = fmt.Errorf("retry topic %q does not exist and cannot be created; %s: %w", retry.Name, createAdvice(retry.Source, refused), refused)
 		case kerr.IsRetriable(problem): // it has just been created
 			found.pending = true
 		default:
@@ -214,7 +214,7 @@ func retryAdvice(err error) string {
 	if errors.Is(err, kerr.TopicAuthorizationFailed) {
 		return "grant the principal DESCRIBE, READ and WRITE on it"
 	}
-	return "check its brokers"
+	return Advice(err)
 }
 
 // watchDeadLetterTopic reports an unusable dead-letter topic until it is fixed, because the first failed

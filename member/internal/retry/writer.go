@@ -245,6 +245,8 @@ func (w *Writer) awaitTopic(ctx context.Context, name string, maxAge time.Durati
 	}
 }
 
+const nameAdvice = "configure another name, of up to 249 letters, digits, '.', '_' and '-'"
+
 // Advice says what to do about a failed write.
 func Advice(err error) string {
 	switch {
@@ -252,10 +254,17 @@ func Advice(err error) string {
 		return "create it"
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
 		return "grant the principal WRITE on it"
-	case IsInvalidRecord(err):
-		return "raise its max.message.bytes, or return another decision from OnFailure"
+	case errors.Is(err, kerr.ClusterAuthorizationFailed): // for the producer ID
+		return "grant the principal WRITE on it, and before Kafka 2.8, IDEMPOTENT_WRITE on the cluster"
+	case errors.Is(err, kerr.InvalidTopicException):
+		return nameAdvice
+	case kgox.IsConnectFailure(err):
+		return "check that its brokers are reachable, and the client's credentials and certificates"
 	}
-	return "check its brokers"
+	if advice := sideclient.RejectionAdvice(err); advice != "" {
+		return advice + ", or return another decision from OnFailure"
+	}
+	return "check its brokers, and that it has enough in-sync replicas"
 }
 
 // IsInvalidRecord reports whether the brokers reject the records themselves, so that a retry cannot help.

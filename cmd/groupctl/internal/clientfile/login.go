@@ -23,13 +23,23 @@ var modules = map[string]string{
 	"OAUTHBEARER": "OAuthBearerLoginModule", "AWS_MSK_IAM": "IAMLoginModule",
 }
 
+// passwordModules are the full names of the modules that take a user and a password.
+var passwordModules = map[string]string{
+	"PlainLoginModule": "org.apache.kafka.common.security.plain.PlainLoginModule",
+	"ScramLoginModule": "org.apache.kafka.common.security.scram.ScramLoginModule",
+}
+
 // login reads the SASL mechanism and its credentials.
 func (c *Config) login(r *reader) error {
 	c.Mechanism = strings.ToUpper(r.get("sasl.mechanism"))
 	switch module := modules[c.Mechanism]; {
 	case module != "":
-	case c.Mechanism == "", c.Mechanism == "GSSAPI":
-		return fmt.Errorf("sasl.mechanism is GSSAPI (Kerberos, the default), which groupctl does not support; use a listener with one of %s", strings.ToUpper(strings.Join(Mechanisms, ", ")))
+	case c.Mechanism == "" && r.has("sasl.mechanisms"):
+		return fmt.Errorf("%s is a librdkafka property; use the file for Java clients, or rename it to sasl.mechanism", r.where("sasl.mechanisms"))
+	case c.Mechanism == "":
+		return fmt.Errorf("sasl.mechanism is GSSAPI (Kerberos, the default), which groupctl does not support; add that property, with one of %s", strings.ToUpper(strings.Join(Mechanisms, ", ")))
+	case c.Mechanism == "GSSAPI":
+		return fmt.Errorf("sasl.mechanism is GSSAPI (Kerberos), which groupctl does not support; use a listener with one of %s", strings.ToUpper(strings.Join(Mechanisms, ", ")))
 	default:
 		return fmt.Errorf("%s is not supported by groupctl; use one of %s", r.where("sasl.mechanism"), strings.ToUpper(strings.Join(Mechanisms, ", ")))
 	}
@@ -56,8 +66,9 @@ func (r *reader) entry(mechanism string) (login, error) {
 	const key = "sasl.jaas.config"
 	switch {
 	case r.has(key):
-	case r.has("sasl.username"):
-		return login{}, fmt.Errorf("%s is a librdkafka property; Kafka's tools and groupctl read the user and password from %s", r.where("sasl.username"), key)
+	case r.has("sasl.username") && passwordModules[modules[mechanism]] != "":
+		return login{}, fmt.Errorf(`%s is a librdkafka property; for Kafka's tools and groupctl, add: %s=%s required username="USER" password="PASSWORD";`,
+			r.where("sasl.username"), key, passwordModules[modules[mechanism]])
 	default:
 		return login{}, fmt.Errorf("%s is missing; groupctl does not read the java.security.auth.login.config file, so copy its entry into this property", key)
 	}
