@@ -114,18 +114,23 @@ func awaitCommits(t *testing.T, admin *kadm.Client, group, topic string, partiti
 }
 
 func startOldConsumer(t *testing.T, c *cluster.Cluster, group, topic string, b *harness.RecordLog, consume oldConsumer) (stop func()) {
-	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan error)
-	go func() {
-		done <- consume(ctx, c.Seeds(), group, topic, func(record *kgo.Record) {
+	return startProgram(t, func(ctx context.Context) error {
+		return consume(ctx, c.Seeds(), group, topic, func(record *kgo.Record) {
 			time.Sleep(2 * time.Millisecond) // work
 			b.Add(record)
 		})
-	}()
+	})
+}
+
+// startProgram calls run with a context that stop, or the end of the test, cancels.
+func startProgram(t *testing.T, run func(context.Context) error) (stop func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan error)
+	go func() { done <- run(ctx) }()
 	stop = sync.OnceFunc(func() {
 		cancel()
 		if err := <-done; err != nil && !errors.Is(err, context.Canceled) {
-			t.Errorf("the old consumer failed: %v", err)
+			t.Errorf("the consumer failed: %v", err)
 		}
 	})
 	t.Cleanup(stop)
