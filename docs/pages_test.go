@@ -160,10 +160,10 @@ func TestSnippetsCompile(t *testing.T) {
 	}
 	add("given.go", given)
 	for page, text := range pages(t) {
-		if page == realKafkaPage {
-			continue
-		}
 		for _, at := range goFence.FindAllStringSubmatchIndex(text, -1) {
+			if isExcerpt(t, page, text[at[2]:at[3]]) {
+				continue
+			}
 			line := 1 + strings.Count(text[:at[2]], "\n")
 			code, err := program(text[at[2]:at[3]], page, line)
 			if err != nil {
