@@ -104,7 +104,7 @@ func (a *Actor) pausable(ctx context.Context, plan *Reset) (p *pauser, why strin
 		}
 		// DescribeGroups omits member metadata during a rebalance.
 		if !xtime.Sleep(ctx, stablePoll) {
-			return nil, "", fmt.Errorf("the group is in the state %s: %w", now.State, context.Cause(ctx))
+			return nil, "", fmt.Errorf("the group is in the state %s: %w", now.State, ctx.Err())
 		}
 	}
 }
