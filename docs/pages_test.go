@@ -261,7 +261,7 @@ func TestLinksLeadSomewhere(t *testing.T) {
 		return found
 	}
 	for page, text := range all {
-		for _, l := range link.FindAllStringSubmatch(text, -1) {
+		for _, l := range link.FindAllStringSubmatch(goFence.ReplaceAllString(text, ""), -1) {
 			if strings.Contains(l[1], "://") {
 				continue
 			}

@@ -148,7 +148,7 @@ func TestPortedConsumerLosesNoRecordInADeploy(t *testing.T) {
 			}
 
 			stops := []func(){start(deploy.from), start(deploy.from)}
-			saved.AwaitDistinct(t, 100)
+			saved.AwaitMore(t, 100)
 			for _, stop := range stops {
 				harness.WaitStable(t, c, config.Group, topic, processes, partitions)
 				stop()
