@@ -22,10 +22,11 @@ func (c *Call) NoteCancellation(reason Cancellation) {
 // Cancellation returns the first reason that was noted.
 func (c *Call) Cancellation() Cancellation { return Cancellation(c.cancellation.Load()) }
 
-// Unmarked returns the number of records that only the handler's result can finish.
-func (c *Call) Unmarked() int { return len(c.Records) - int(c.Handled.Load()) }
-
 // DistrustsNil reports whether nil from user code now stands for ErrInterrupted.
 func (c *Call) DistrustsNil() bool {
-	return c.Cancellation() == Preempted && !c.Style.RewindsWhenPreempted() && c.Unmarked() > 0
+	if c.Cancellation() != Preempted || c.Unaware.Load() {
+		return false
+	}
+	hasUnmarked := int(c.Handled.Load()) < len(c.Records)
+	return hasUnmarked && !c.Style.RewindsWhenPreempted()
 }

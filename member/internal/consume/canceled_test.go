@@ -184,19 +184,68 @@ func TestCanceledCallIsInterruptedForMonitors(t *testing.T) {
 	}
 }
 
-// The whole backlog takes 200 s, and the lease expires about every 25 s.
-func TestCanceledCallsShrinkWhileTheLeaseKeepsExpiring(t *testing.T) {
-	inWorld(t, 200, func(t *testing.T, w *world) {
-		m := w.Start(withShortLease(), loop(sleeping(time.Second)))
-		for range 30 {
-			time.Sleep(6 * time.Second)
-			w.expireLease()
-		}
-		if got := len(eventsOf(m, member.EventFenced)); got < 25 {
-			t.Errorf("the lease expired %d times, want about 30", got)
-		}
-		if got := w.Committed("g", "in")[0]; got < 50 {
-			t.Errorf("got the commit %d, want at least 50", got)
+// The lease expires about every 25 s, for 8 minutes.
+func TestCanceledCallsMakeProgressWhileTheLeaseKeepsExpiring(t *testing.T) {
+	eager, keyed := withShortLease(), withShortLease()
+	eager.Protocols = []member.Protocol{{Assignor: assign.Range()}}
+	eager.Lead = func(context.Context, member.Term) error { return member.ErrTermDone }
+	eager.MaxBatch = 30
+	eager.BatchWait = time.Second
+	keyed.Order = member.ByKey
+	noticing := func(notice func(context.Context)) member.Handler {
+		return member.Each(func(ctx context.Context, _ *kgo.Record) error {
+			time.Sleep(30 * time.Second)
+			notice(ctx)
+			return nil
+		})
+	}
+	for name, c := range map[string]struct {
+		cfg     member.Config
+		records int
+		handle  member.Handler
+		want    int64
+	}{
+		"batch":               {withShortLease(), 100, loop(sleeping(time.Second)), 100},
+		"with rebalances":     {eager, 100, loop(sleeping(time.Second)), 100},
+		"slow records":        {withShortLease(), 10, member.Each(sleeping(30 * time.Second)), 10},
+		"slow records, ByKey": {keyed, 10, member.Each(sleeping(30 * time.Second)), 10},
+		"not after Done":      {withShortLease(), 1, noticing(func(ctx context.Context) { ctx.Done() }), 0},
+		"not after Err":       {withShortLease(), 1, noticing(func(ctx context.Context) { _ = ctx.Err() }), 0},
+		"not after Cause":     {withShortLease(), 1, noticing(func(ctx context.Context) { _ = context.Cause(ctx) }), 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, c.records, func(t *testing.T, w *world) {
+				m := w.Start(c.cfg, c.handle)
+				for range 20 {
+					time.Sleep(6 * time.Second)
+					w.expireLease()
+				}
+				if got := len(eventsOf(m, member.EventFenced)); got < 15 {
+					t.Errorf("the lease expired %d times, want about 20", got)
+				}
+				if got := w.Committed("g", "in")[0]; got != c.want {
+					t.Errorf("got the commit %d, want %d", got, c.want)
+				}
+				m.WaitCommitted()
+			})
+		})
+	}
+}
+
+func TestCanceledCallThatHungLimitsOnlyAFewCalls(t *testing.T) {
+	inWorld(t, 1000, func(t *testing.T, w *world) {
+		var hung atomic.Bool
+		m := w.Start(withShortLease(), func(ctx context.Context, _ []*kgo.Record) error {
+			if !hung.Swap(true) {
+				<-ctx.Done()
+			}
+			return nil
+		})
+		w.want(0)
+		w.expireLease()
+		m.WaitCommitted()
+		if got := len(m.Calls()); got > 12 {
+			t.Errorf("got %d calls, want at most 12", got)
 		}
 	})
 }
@@ -231,13 +280,12 @@ func TestCanceledRunCommitsNilAndWarnsOnce(t *testing.T) {
 
 func TestCanceledStallCommitsNil(t *testing.T) {
 	for name, c := range map[string]struct {
-		cfg      member.Config
-		takes    time.Duration
-		warnings int
+		cfg   member.Config
+		takes time.Duration
 	}{
-		"StallLeave":        {member.Config{OnStall: member.StallLeave, BatchWait: time.Second}, 2 * time.Second, 1},
-		"StallRelease":      {member.Config{OnStall: member.StallRelease, BatchWait: time.Second}, 2 * time.Second, 1},
-		"StallLeave, ByKey": {member.Config{OnStall: member.StallLeave, Order: member.ByKey}, 4 * time.Second, 0},
+		"StallLeave":        {member.Config{OnStall: member.StallLeave, BatchWait: time.Second}, 2 * time.Second},
+		"StallRelease":      {member.Config{OnStall: member.StallRelease, BatchWait: time.Second}, 2 * time.Second},
+		"StallLeave, ByKey": {member.Config{OnStall: member.StallLeave, Order: member.ByKey}, 4 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, 2, func(t *testing.T, w *world) {
@@ -253,8 +301,8 @@ func TestCanceledStallCommitsNil(t *testing.T) {
 				w.Start(cfg, loop(sleeping(c.takes)))
 				time.Sleep(10 * time.Second)
 				w.want(2)
-				if got := log.with("ctx.Err()"); len(got) != c.warnings {
-					t.Errorf("got the warnings %q, want %d", got, c.warnings)
+				if got := log.with("ctx.Err()"); len(got) != 1 {
+					t.Errorf("got the warnings %q, want one", got)
 				}
 			})
 		})

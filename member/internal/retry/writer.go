@@ -245,8 +245,6 @@ func (w *Writer) awaitTopic(ctx context.Context, name string, maxAge time.Durati
 	}
 }
 
-const nameAdvice = "configure another name, of up to 249 letters, digits, '.', '_' and '-'"
-
 // Advice says what to do about a failed write.
 func Advice(err error) string {
 	switch {
@@ -257,7 +255,7 @@ func Advice(err error) string {
 	case errors.Is(err, kerr.ClusterAuthorizationFailed): // for the producer ID
 		return "grant the principal WRITE on it, and before Kafka 2.8, IDEMPOTENT_WRITE on the cluster"
 	case errors.Is(err, kerr.InvalidTopicException):
-		return nameAdvice
+		return "choose another name with Config.DeadLetterTopic or RetrySuffix, of up to 249 letters, digits, '.', '_' and '-'"
 	case kgox.IsConnectFailure(err):
 		return "check that its brokers are reachable, and the client's credentials and certificates"
 	}
