@@ -35,7 +35,8 @@ type ElectionConfig struct {
 	// once this process is evicted, even if Lead is still running. To avoid an
 	// overlap, ctx is canceled ahead of the earliest possible eviction, by a tenth
 	// of SessionTimeout or RebalanceTimeout, whichever is shorter. For example, if
-	// the shorter timeout is 10 s, Lead has 1 s to return.
+	// the shorter timeout is 10 s, Lead has 1 s to return. An evicted process is
+	// not a candidate until its Lead has returned.
 	Lead func(ctx context.Context, term Term) error
 
 	// Priority selects the leader: the candidate with the highest priority wins,

@@ -40,6 +40,8 @@ type group struct {
 	t       *testing.T
 	running atomic.Int32
 	token   atomic.Int64
+
+	mayOverlap bool // a Lead outlasts its eviction
 }
 
 // inGroup runs test in virtual time, in which only waiting takes time.
@@ -93,7 +95,10 @@ func (g *group) start(name string, options ...func(*Config)) *candidate {
 	lead := cfg.Lead
 	cfg.Lead = func(ctx context.Context, term *leadership.Term) error {
 		defer g.running.Add(-1)
-		if running, before := g.running.Add(1), g.token.Swap(term.Token()); running > 1 || term.Token() <= before {
+		running := g.running.Add(1)
+		before := g.token.Swap(term.Token())
+		overlaps := running > 1 && !g.mayOverlap
+		if overlaps || term.Token() <= before {
 			g.t.Errorf("%s leads with token %d after %d, and %d Lead calls run; want a higher token and one call", name, term.Token(), before, running)
 		}
 		return lead(ctx, term)

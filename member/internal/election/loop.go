@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/lease"
@@ -88,7 +89,7 @@ func (e *Election) mustRejoin() bool {
 	if e.stale || e.declining || e.membership.err() != nil {
 		return true
 	}
-	now := e.me.Candidacy()
+	now := e.candidacyLocked()
 	if e.me.Holds() && e.term.Err() != nil {
 		// The group learns of all changes at once, after Lead has returned. When closing, leave
 		// reports them: a JoinGroup that it interrupted could overtake its own.
@@ -96,6 +97,17 @@ func (e *Election) mustRejoin() bool {
 	}
 	leaderPayloadChanged := now.Holds && !slices.Equal(now.Payload, e.sent.Payload)
 	return now.Candidate != e.sent.Candidate || now.Priority != e.sent.Priority || leaderPayloadChanged
+}
+
+// candidacyLocked returns the metadata for the next JoinGroup. An evicted process does not stand until its Lead
+// has returned: it could not begin a term, and nobody would lead.
+func (e *Election) candidacyLocked() memberbytes.Candidacy {
+	candidacy := e.me.Candidacy()
+	leadRunning := e.term != nil && !xsync.Closed(e.term.Done())
+	if leadRunning && !candidacy.Holds {
+		candidacy.Candidate = false
+	}
+	return candidacy
 }
 
 // failed records that a rebalance failed.

@@ -91,7 +91,7 @@ func (e *Election) join(ctx context.Context) (*kmsg.JoinGroupResponse, error) {
 	for {
 		e.mu.Lock()
 		id := e.me.ID
-		e.sent = e.me.Candidacy()
+		e.sent = e.candidacyLocked()
 		e.joining = true
 		data := e.sent.Encode()
 		e.mu.Unlock()
