@@ -1,7 +1,8 @@
 // Package examples holds small programs, one per folder, to copy and adapt. Start with quickstart,
 // which has a custom assignor and a leader hook, or consume, which is a minimal consumer.
 // See sink for batches that span partitions, and stateful for exact per-partition state in
-// PostgreSQL. stateful is a separate module: run it with `go -C examples/stateful run .`.
+// PostgreSQL. outbox is a leader's job that relays a PostgreSQL table to a topic. These two are
+// separate modules: run them as in `go -C examples/stateful run .`.
 // sharded forwards HTTP requests to the member that owns a key, and standby keeps a second copy of
 // each partition's state for a fast failover.
 //

@@ -1,4 +1,4 @@
-// Package stores tests consumers that keep state, most of them in PostgreSQL.
+// Package stores tests consumers and leaders that keep state, most of them in PostgreSQL.
 package stores
 
 import (

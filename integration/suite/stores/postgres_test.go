@@ -124,8 +124,7 @@ func postgresOwner(t *testing.T, directory string) *syscall.Credential {
 	return &owner
 }
 
-// numbers runs a statement that returns a name and a number in each row. It uses psql, so that this
-// module needs no driver.
+// numbers runs a statement that returns a name and a number in each row.
 func (db *postgres) numbers(t *testing.T, statement string) map[string]int64 {
 	t.Helper()
 	out, err := exec.Command(filepath.Join(db.programs, "psql"), "-XqAt", "-F", " ", "-c", statement, db.url).CombinedOutput()

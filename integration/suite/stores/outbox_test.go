@@ -1,0 +1,145 @@
+package stores
+
+import (
+	"net/netip"
+	"testing"
+
+	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
+)
+
+// TestOutboxExample takes examples/outbox through the life of a deployment. Nobody repairs its tables.
+func TestOutboxExample(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, outboxExample, ".")
+	for _, test := range []struct {
+		name string
+		inCI bool
+		run  func(*outbox)
+	}{
+		{"faults under Lead", false, surviveFaults},
+		{"faults under Elect", false, func(o *outbox) {
+			o.elects = true
+			surviveFaults(o)
+		}},
+		{"failover", true, failOver},
+		{"deleted group", true, whileStopped(deleteGroup)},
+		{"expired group", false, whileStopped(awaitExpiry)},
+		{"renamed group", false, whileStopped(func(o *outbox) { o.group += "-renamed" })},
+		{"recreated input topic", false, whileStopped(recreateInput)},
+		{"moved to another cluster", false, moveCluster},
+		{"rebuilt cluster", false, rebuildCluster},
+		{"canary with Elect rolled back", false, rollBackCanary},
+		{"unconfirmed claim", false, leaveClaimUnconfirmed},
+		{"late delete", false, delayDelete},
+		{"timeouts", false, timeOut},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			if !test.inCI {
+				cluster.Full(t)
+			}
+			t.Parallel()
+			o := newOutbox(t, l)
+			test.run(o)
+			o.verify()
+		})
+	}
+}
+
+// age restarts the only relay until its token is above that of a new group.
+func age(o *outbox) claim {
+	for {
+		current := o.awaitRelaying(o.start())
+		await(o.t, "the group has an offset", func() bool { return harness.CommittedSum(o.t, o.kafka, o.group) > 0 })
+		if current.token >= 5 {
+			return current
+		}
+		terminate(o.t, current.by.child)
+	}
+}
+
+// wantLowerToken checks that the event would have locked out a job that stores the tokens of its terms.
+func wantLowerToken(t *testing.T, before, after claim) {
+	t.Helper()
+	if after.token >= before.token || after.number <= before.number {
+		t.Errorf("got token %d and claim %d after %d and %d, want a lower token and a higher claim", after.token, after.number, before.token, before.number)
+	}
+}
+
+func whileStopped(event func(*outbox)) func(*outbox) {
+	return func(o *outbox) {
+		before := age(o)
+		terminate(o.t, before.by.child)
+		event(o)
+		wantLowerToken(o.t, before, o.awaitRelaying(o.start()))
+	}
+}
+
+func deleteGroup(o *outbox) {
+	await(o.t, "the group is deleted", func() bool {
+		_, _ = o.admin.DeleteGroup(o.t.Context(), o.group) // fails until the group is empty
+		return isGroupGone(o)
+	})
+}
+
+func awaitExpiry(o *outbox) {
+	await(o.t, "the group has expired", func() bool { return isGroupGone(o) })
+}
+
+func isGroupGone(o *outbox) bool {
+	groups, err := o.admin.ListGroups(o.t.Context())
+	_, exists := groups[o.group]
+	return err == nil && !exists
+}
+
+func recreateInput(o *outbox) {
+	if _, err := o.admin.DeleteTopic(o.t.Context(), o.input); err != nil {
+		o.t.Fatal(err)
+	}
+	awaitExpiry(o) // the group has lost its offsets
+	o.createTopic(o.input)
+}
+
+func moveCluster(o *outbox) {
+	before := age(o)
+	oldCluster := o.kafka
+	o.use(startBroker(o.t))
+	moved := o.start()
+	awaitTurns(o, moved, before.by)
+	terminate(o.t, before.by.child)
+	wantLowerToken(o.t, before, o.awaitRelaying(moved))
+	o.collect(oldCluster)
+}
+
+// rebuildCluster replaces the cluster under a running relay.
+func rebuildCluster(o *outbox) {
+	o.use(startBroker(o.t))
+	before := age(o)
+	o.drain()
+	o.collect(o.kafka)
+	port := netip.MustParseAddrPort(o.kafka.Seeds()[0]).Port()
+	if err := o.kafka.Close(); err != nil {
+		o.t.Fatal(err)
+	}
+	o.startWriting()
+	o.use(startBroker(o.t, cluster.WithFirstPort(int(port))))
+	await(o.t, "the relay has a term on the new cluster", func() bool { return o.awaitRelaying(before.by).token < before.token })
+}
+
+func rollBackCanary(o *outbox) {
+	old := o.start()
+	o.awaitRelaying(old)
+	o.elects = true
+	canary := o.start()
+	before := o.awaitRelaying(canary)
+	awaitTurns(o, old, canary)
+	terminate(o.t, canary.child)
+	wantLowerToken(o.t, before, o.awaitRelaying(old))
+}
+
+// awaitTurns waits for the leaders of different groups to take the job from each other.
+func awaitTurns(o *outbox, leaders ...*relay) {
+	for _, leader := range leaders {
+		o.awaitRelaying(leader)
+	}
+}
