@@ -25,7 +25,7 @@ func pages(t *testing.T) map[string]string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, folder := range []string{"*", "..", "../assign", "../inspect", "../integration", "../member", "../simulate", "../cmd/groupctl"} {
+	for _, folder := range []string{"*", "..", "../assign", "../examples/outbox", "../inspect", "../integration", "../member", "../simulate", "../cmd/groupctl"} {
 		more, err := filepath.Glob(folder + "/*.md")
 		if err != nil {
 			t.Fatal(err)
@@ -120,8 +120,8 @@ oldBalancer kgo.GroupBalancer
 	process        func(context.Context, *kgo.Record) error
 	insert         func(context.Context, []*kgo.Record) error
 	publishAsync   func(context.Context, []byte, func(error))
-	report         func(context.Context, member.FencingToken) error
-	reportEveryMinute func(context.Context, member.FencingToken) error
+	claim          func(context.Context, member.Term) (int64, error)
+	report         func(context.Context, int64) error
 
 	// Stand-ins for packages of other modules.
 	otel struct {

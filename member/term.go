@@ -98,9 +98,10 @@ func leadFunc(lead func(context.Context, Term) error) leadership.LeadFunc {
 //   - The group was renamed, unless 'groupctl group reset --from-group' copied its
 //     offsets while it was stopped.
 //
-// After tokens restart, the store rejects the current leader's writes. If that
-// can happen to your group, combine the token with a number that increases with
-// each deployment, or store it under a new key whenever the group is recreated.
+// After tokens restart, such a store rejects the current leader's writes. Each
+// call of Lead should therefore claim its number from the store: in one
+// transaction, raise the stored number by 1 and to at least Number, call
+// [Term.Check], and commit. See docs/library/leader-hook.md.
 //
 // In an [Election], Number is the time at which the term was granted, in Unix
 // milliseconds. It is raised if necessary to exceed every token that the

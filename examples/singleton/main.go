@@ -53,8 +53,7 @@ func report(ctx context.Context, term member.Term) error {
 	every := time.NewTicker(time.Second)
 	defer every.Stop()
 	for ctx.Err() == nil { // Err checks the lease, so call it before each write
-		// A store that keeps the fencing token rejects late writes from a former leader:
-		// UPDATE report SET … , fence = $1 WHERE fence <= $1
+		// A real job must also fence late writes from a former leader, as examples/outbox does.
 		fmt.Println("reporting with fencing token", term.FencingToken().Number)
 		select {
 		case <-every.C:

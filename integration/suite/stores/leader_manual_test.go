@@ -1,0 +1,267 @@
+package stores
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"text/template"
+
+	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
+)
+
+// A release selects the samples that testdata/report.go.tmpl runs.
+type release string
+
+const (
+	withToken    release = "token" // under Lead, without a claim
+	withClaim    release = "claim" // under Lead
+	inBetween    release = "between"
+	withElect    release = "elect"
+	withStepDown release = "step-down"
+)
+
+// lockedOut is the error of withToken.
+const lockedOut = "a later leader has written"
+
+// TestLeaderManual runs the samples of the pages on Lead and Elect, and follows their steps.
+func TestLeaderManual(t *testing.T) {
+	cluster.Full(t)
+	t.Parallel()
+	l := newLab(t, ".", writeReportProgram(t))
+	for name, test := range map[string]func(*service){
+		"adding the claim, leader last":   addClaimLeaderLast,
+		"adding the claim, leader first":  addClaimLeaderFirst,
+		"rolling the claim back":          rollBackClaim,
+		"from Lead to Elect and back":     moveToElectAndBack,
+		"from Lead to Elect directly":     moveToElectDirectly,
+		"a blocked run fails":             blockReport,
+		"a failing candidate steps down":  stepDown,
+		"an operator evicts a bad leader": evictLeader,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(&service{
+				t: t, lab: l, db: l.newSchema(t, manualSample(t, "CREATE TABLE fences")+recordWrites),
+				group: harness.UniqueName(t, "group"), topic: harness.NewTopic(t, l.kafka, 1),
+			})
+		})
+	}
+}
+
+func addClaimLeaderLast(s *service) {
+	leader, follower := s.start(withToken), s.start(withToken)
+	before := s.awaitReport(leader)
+	if after := s.awaitReport(s.deploy(withClaim, follower, leader)...); after <= before {
+		s.t.Errorf("got the claim %d after the token %d, want a higher number", after, before)
+	}
+	s.wantOverlap(false)
+}
+
+func addClaimLeaderFirst(s *service) {
+	leader, old := s.start(withClaim), s.start(withToken)
+	nextToken := parseNumber(s.t, s.assigned(old, "generation")) + 1
+	s.raiseClaim(leader, nextToken)
+	terminate(s.t, leader)
+	if got := s.awaitReport(old); got != nextToken {
+		s.t.Errorf("the old code wrote with %d, want its predecessor's number %d", got, nextToken)
+	}
+
+	leader = s.deploy(withClaim, old)[0]
+	s.awaitReport(s.deploy(withClaim, lockOut(s, leader))...)
+}
+
+func rollBackClaim(s *service) {
+	old := lockOut(s, s.start(withClaim))
+	s.db.exec(`DELETE FROM fences WHERE job = 'report'`)
+	s.awaitReport(old)
+}
+
+// lockOut replaces a leader whose claims have run ahead by a process with the old code.
+func lockOut(s *service, leader *child) (old *child) {
+	s.raiseClaim(leader, 100)
+	old = s.deploy(withToken, leader)[0]
+	old.awaitOutput(s.t, lockedOut)
+	return old
+}
+
+func moveToElectAndBack(s *service) {
+	running := []*child{s.start(withClaim), s.start(withClaim), s.start(withClaim)}
+	for _, next := range []release{inBetween, withElect, inBetween, withClaim} {
+		for i := range running {
+			running[i] = s.deploy(next, running[i])[0]
+			s.awaitReport(running...)
+		}
+	}
+	s.wantOverlap(false)
+}
+
+func moveToElectDirectly(s *service) {
+	old := s.start(withClaim)
+	s.awaitReport(old)
+	canary := s.start(withElect)
+	s.awaitReport(canary)
+	s.awaitReport(old)
+	s.wantOverlap(true)
+	terminate(s.t, canary)
+	s.awaitReport(old)
+}
+
+func blockReport(s *service) {
+	leader := s.start(withClaim)
+	s.db.whileLocked("reports", func() { leader.awaitOutput(s.t, "lock timeout") })
+	s.awaitReport(leader)
+}
+
+func stepDown(s *service) {
+	failing := s.startFailing(withStepDown)
+	healthy := s.start(withStepDown)
+	s.awaitReport(healthy)
+	calls := strings.Count(failing.output(s.t), " began")
+	terminate(s.t, healthy)
+	await(s.t, "the first process leads again", func() bool { return strings.Count(failing.output(s.t), " began") > calls })
+}
+
+func evictLeader(s *service) {
+	groupctl := harness.BuildGroupctl(s.t, s.lab.kafka)
+	failing := s.startFailing(withClaim)
+	healthy := s.start(withClaim)
+	groupctl.Run(s.t, 0, nil, "group", "remove-member", s.group, "--member", s.assigned(failing, "member"), "--execute")
+	s.awaitReport(healthy)
+	failing.mustRun(s.t)
+}
+
+var codeBlock = regexp.MustCompile("(?ms)^```\\w+\n(.*?)^```$")
+
+// manualSample returns the code block that contains a text, with the test's addresses and interval.
+func manualSample(t *testing.T, text string) string {
+	settings := strings.NewReplacer(`"localhost:9092"`, "*broker", `"billing-reports"`, `*group+"-election"`, "time.Minute", "time.Second/4")
+	for _, name := range []string{"leader-hook.md", "leader-election.md"} {
+		page, err := os.ReadFile("../../../docs/library/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, block := range codeBlock.FindAllStringSubmatch(string(page), -1) {
+			if strings.Contains(block[1], text) {
+				return settings.Replace(block[1])
+			}
+		}
+	}
+	t.Fatalf("got no sample with %q in the manual, want one", text)
+	return ""
+}
+
+func writeReportProgram(t *testing.T) (path string) {
+	functions := template.FuncMap{"sample": func(text string) string { return manualSample(t, text) }}
+	program := template.Must(template.New("report.go.tmpl").Funcs(functions).ParseFiles("testdata/report.go.tmpl"))
+	var source bytes.Buffer
+	if err := program.Execute(&source, nil); err != nil {
+		t.Fatal(err)
+	}
+	path = filepath.Join(t.TempDir(), "report.go")
+	if err := os.WriteFile(path, source.Bytes(), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// recordWrites completes the manual's tables, and records which process wrote each report, and under which number.
+const recordWrites = `CREATE TABLE orders ();
+	CREATE TABLE writes (id serial, process int, token bigint);
+	CREATE FUNCTION record_write() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+		INSERT INTO writes (process, token) SELECT current_setting('application_name')::int, token FROM fences;
+		RETURN NULL;
+	END $$;
+	CREATE TRIGGER record_write AFTER INSERT ON reports EXECUTE FUNCTION record_write()`
+
+// A service is one deployment of the manual's job.
+type service struct {
+	t            *testing.T
+	lab          *lab
+	db           *schema
+	group, topic string
+	processes    []*child // including those that have exited
+}
+
+// start starts a process, and waits until it has joined.
+func (s *service) start(r release, flags ...string) *child {
+	database := fmt.Sprint(&s.db.url, "&application_name=", len(s.processes))
+	args := []string{"-broker", s.lab.kafka.Seeds()[0], "-database", database, "-group", s.group, "-topic", s.topic, "-release", string(r)}
+	p := startChild(s.t, exec.Command(s.lab.binary, append(args, flags...)...))
+	s.processes = append(s.processes, p)
+	p.awaitOutput(s.t, joinedLine)
+	return p
+}
+
+// startFailing starts a leader that cannot find its tables.
+func (s *service) startFailing(r release) *child {
+	p := s.start(r, "-database", s.lab.postgres.url)
+	p.awaitOutput(s.t, "lead-failed")
+	return p
+}
+
+// deploy replaces processes in order. Each stops once its replacement has joined.
+func (s *service) deploy(r release, old ...*child) (replacements []*child) {
+	for _, p := range old {
+		replacements = append(replacements, s.start(r))
+		terminate(s.t, p)
+	}
+	return replacements
+}
+
+// assigned returns an attribute of the latest rebalance in the log of a process.
+func (s *service) assigned(p *child, attribute string) string {
+	lines := regexp.MustCompile(joinedLine+`.*? `+attribute+`=(\S+)`).FindAllStringSubmatch(p.output(s.t), -1)
+	return lines[len(lines)-1][1]
+}
+
+// awaitReport waits for a new report by one of the processes, and returns the number under which it was written.
+func (s *service) awaitReport(processes ...*child) (number int64) {
+	s.t.Helper()
+	var writers []int
+	for _, p := range processes {
+		writers = append(writers, slices.Index(s.processes, p))
+	}
+	last := s.db.number(`SELECT max(id) FROM writes`)
+	await(s.t, fmt.Sprintf("one of %s writes a report", processes), func() bool {
+		number = s.db.number(`SELECT max(token) FROM writes WHERE id > $1 AND process = ANY($2)`, last, writers)
+		return number > 0
+	})
+	return number
+}
+
+// raiseClaim makes the leader claim a number, as restarts of its Lead would.
+func (s *service) raiseClaim(leader *child, number int64) {
+	s.awaitReport(leader)
+	s.db.exec(fmt.Sprint("UPDATE fences SET token = ", number-1))
+	if got := s.awaitReport(leader); got != number {
+		s.t.Fatalf("the leader wrote under the number %d after its claim was replaced, want %d", got, number)
+	}
+}
+
+var jobLine = regexp.MustCompile(`job \d+ (began|ended)`)
+
+// wantOverlap checks whether the job has ever run in two processes at once.
+func (s *service) wantOverlap(want bool) {
+	s.t.Helper()
+	var lines []string
+	for _, p := range s.processes {
+		lines = append(lines, jobLine.FindAllString(p.output(s.t), -1)...)
+	}
+	slices.Sort(lines)
+	var running, overlapped bool
+	for _, line := range lines {
+		begins := strings.HasSuffix(line, "began")
+		overlapped = overlapped || running && begins
+		running = begins
+	}
+	if overlapped != want {
+		s.t.Errorf("got an overlap %t in %q, want %t", overlapped, lines, want)
+	}
+}
