@@ -63,6 +63,16 @@ groups:
         annotations:
           summary: The Lead function of group {{ $labels.group }} keeps failing. The leader's log or Health().Err gives the cause.
 
+      # No metric tells an election from a consumer group, so record groupkit:election for each of yours; see
+      # docs/library/leader-election.md. This also fires if no candidate is running.
+      - alert: ElectionHasNoLeader
+        expr: groupkit:election unless on (group) groupkit_leader == 1
+        for: 5m
+        labels:
+          severity: page
+        annotations:
+          summary: Election {{ $labels.group }} has no leader. Check that its candidates are running; their logs give the cause.
+
       # Any other lasting failure. Averaged, because the gauge is 0 while a record is being retried.
       # It waits longer than the specific alerts, so that one failure opens one ticket.
       - alert: MemberDegraded

@@ -13,6 +13,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -100,9 +101,9 @@ func (s *scene) pause(backlog int) {
 
 const scrapeInterval, scrapes = 30 * time.Second, 50
 
-// record runs a scene in virtual time, and returns the scraped series in promtool's format.
-func record(t *testing.T, prepare func(*scene)) (input []map[string]string) {
-	series := make(map[string][]string)
+// record runs a scene in virtual time, and returns the scraped series.
+func record(t *testing.T, prepare func(*scene)) recording {
+	series := make(recording)
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		metrics, registry := prom.New("g"), prometheus.NewPedanticRegistry()
@@ -116,29 +117,53 @@ func record(t *testing.T, prepare func(*scene)) (input []map[string]string) {
 		for i := range scrapes {
 			kafka.Produce("t", "x")
 			time.Sleep(scrapeInterval)
-			families, err := registry.Gather()
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, family := range families {
-				for _, metric := range family.GetMetric() {
-					var labels []string
-					for _, label := range metric.GetLabel() {
-						labels = append(labels, fmt.Sprintf("%s=%q", label.GetName(), label.GetValue()))
-					}
-					name := family.GetName() + "{" + strings.Join(labels, ",") + "}"
-					if series[name] == nil {
-						series[name] = slices.Repeat([]string{"_"}, scrapes)
-					}
-					series[name][i] = fmt.Sprintf("%f", metric.GetGauge().GetValue()+metric.GetCounter().GetValue())
-				}
-			}
+			series.scrape(t, registry, i)
 		}
 	})
-	for _, name := range slices.Sorted(maps.Keys(series)) {
-		input = append(input, map[string]string{"series": name, "values": strings.Join(series[name], " ")})
+	return series
+}
+
+// A recording holds the values of each series, one per scrape, in promtool's notation.
+type recording map[string][]string
+
+// scrape records the values of scrape i.
+func (r recording) scrape(t *testing.T, registry prometheus.Gatherer, i int) {
+	families, err := registry.Gather()
+	if err != nil {
+		t.Fatal(err)
 	}
-	return input
+	for _, family := range families {
+		for _, metric := range family.GetMetric() {
+			var labels []string
+			for _, label := range metric.GetLabel() {
+				labels = append(labels, fmt.Sprintf("%s=%q", label.GetName(), label.GetValue()))
+			}
+			name := family.GetName() + "{" + strings.Join(labels, ",") + "}"
+			if r[name] == nil {
+				r[name] = slices.Repeat([]string{"_"}, scrapes)
+			}
+			r[name][i] = fmt.Sprintf("%f", metric.GetGauge().GetValue()+metric.GetCounter().GetValue())
+		}
+	}
+}
+
+// wantAlerts returns a promtool test that exactly these alerts fire at any time. Each is given by its name and one more label.
+func (r recording) wantAlerts(t *testing.T, label string, want []string) map[string]any {
+	var input []map[string]string
+	for _, name := range slices.Sorted(maps.Keys(r)) {
+		input = append(input, map[string]string{"series": name, "values": strings.Join(r[name], " ")})
+	}
+	fired := []map[string]any{}
+	for _, labels := range want {
+		fired = append(fired, map[string]any{"labels": "{" + labels + "}", "value": 1})
+	}
+	return map[string]any{
+		"name": t.Name(), "interval": scrapeInterval.String(), "input_series": input,
+		"promql_expr_test": []map[string]any{{
+			"expr":      fmt.Sprintf(`max by (alertname, %s) (max_over_time(ALERTS{alertstate="firing"}[1h]))`, label),
+			"eval_time": ((scrapes - 1) * scrapeInterval).String(), "exp_samples": fired,
+		}},
+	}
 }
 
 // TestAlertsFireForStuckMembersOnly scrapes a member for 25 minutes in each situation, and has promtool
@@ -200,6 +225,17 @@ func TestAlertsFireForStuckMembersOnly(t *testing.T) {
 				return errors.New("down")
 			}
 		}, []string{`alertname="MemberDegraded"`}},
+		{"Lead hangs, and its member is elected again", func(s *scene) {
+			hang := sync.OnceFunc(func() {
+				eviction := s.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.UnknownMemberID, Count: -1})
+				time.AfterFunc(5*time.Second, eviction.Remove)
+				time.Sleep(20 * time.Minute)
+			})
+			s.cfg.Lead = func(context.Context, member.Term) error {
+				hang()
+				return member.ErrTermDone
+			}
+		}, []string{`alertname="MemberDegraded"`}},
 		{"dead-letter topic is missing", func(s *scene) { s.cfg.DeadLetterTopic = "missing" }, []string{`alertname="MemberDegraded"`}},
 		{"OrderKey keeps panicking", func(s *scene) {
 			s.cfg.Order = member.ByKey
@@ -251,24 +287,19 @@ func TestAlertsFireForStuckMembersOnly(t *testing.T) {
 		{"no topic matches", func(s *scene) { s.cfg.Topics, s.cfg.Client = []string{"^none"}, []kgo.Opt{kgo.ConsumeRegex()} }, []string{notReady}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			fired := []map[string]any{}
-			for _, labels := range test.want {
-				fired = append(fired, map[string]any{"labels": "{" + labels + "}", "value": 1})
-			}
-			tests = append(tests, map[string]any{
-				"name": test.name, "interval": scrapeInterval.String(), "input_series": record(t, test.prepare),
-				"promql_expr_test": []map[string]any{{
-					"expr":      `max by (alertname, cause) (max_over_time(ALERTS{alertstate="firing"}[1h]))`,
-					"eval_time": ((scrapes - 1) * scrapeInterval).String(), "exp_samples": fired,
-				}},
-			})
+			tests = append(tests, record(t, test.prepare).wantAlerts(t, "cause", test.want))
 		})
 	}
+	runPromtool(t, tests)
+}
+
+// runPromtool runs tests of alerts.yaml, which is loaded after the operator's own rule files.
+func runPromtool(t *testing.T, tests []map[string]any, ownRules ...string) {
 	rules, err := filepath.Abs("alerts.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}
-	text, err := json.Marshal(map[string]any{"rule_files": []string{rules}, "evaluation_interval": scrapeInterval.String(), "tests": tests})
+	text, err := json.Marshal(map[string]any{"rule_files": append(ownRules, rules), "evaluation_interval": scrapeInterval.String(), "tests": tests})
 	if err != nil {
 		t.Fatal(err)
 	}
