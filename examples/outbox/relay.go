@@ -72,8 +72,8 @@ func (r *relay) claim(ctx context.Context, term member.Term, producer *kgo.Clien
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 
-	// Kafka accepts the producer that got its ID last. If this came after the claim, a leader that froze in
-	// between could resume, fence its successor, and publish old rows.
+	// Kafka accepts the producer that got its ID last. By default kgo gets it for the first transaction, so a
+	// leader that froze just before that could resume, fence its successor, and publish old rows.
 	if _, _, err := producer.ProducerID(ctx); err != nil {
 		return 0, fmt.Errorf("get a producer ID: %w", err)
 	}

@@ -258,7 +258,9 @@ func (s *service) wantOverlap(want bool) {
 	var running, overlapped bool
 	for _, line := range lines {
 		begins := strings.HasSuffix(line, "began")
-		overlapped = overlapped || running && begins
+		if running && begins {
+			overlapped = true
+		}
 		running = begins
 	}
 	if overlapped != want {

@@ -48,7 +48,7 @@ func hasKey(key kmsg.Key) func([]byte) bool {
 // revealStatements makes new relays send the text of a statement each time that they execute it.
 func revealStatements(o *outbox) { o.db.url.RawQuery += "&default_query_exec_mode=exec" }
 
-// A trap holds back the first request of a moment.
+// A trap holds back the request of the first relay that reaches a moment, and its retries.
 type trap struct {
 	moment
 	caught   atomic.Pointer[relay]
@@ -69,7 +69,11 @@ func (t *trap) await(o *outbox) *relay {
 }
 
 func (t *trap) check(from *relay, request []byte) {
-	if t != nil && t.matches(request) && t.caught.CompareAndSwap(nil, from) {
+	if t == nil || !t.matches(request) {
+		return
+	}
+	t.caught.CompareAndSwap(nil, from)
+	if t.caught.Load() == from {
 		<-t.released
 	}
 }
@@ -206,8 +210,8 @@ func timeOut(o *outbox) {
 	o.awaitRelaying(o.start())
 	leader, release := catch(o, atProduce)
 	leader.awaitOutput(o.t, context.DeadlineExceeded.Error())
-	o.awaitRelaying(leader)
 	release()
+	o.awaitRelaying(leader)
 
 	o.db.whileLocked("fences", func() { leader.awaitOutput(o.t, "lock timeout") })
 	o.awaitRelaying(leader)
