@@ -50,6 +50,7 @@ func (in *Inspector) addAges(ctx context.Context, groups map[string]*Group, topi
 		sumAges(groups)
 		return nil
 	}
+	topics = in.cluster.LeadersAfterFailover(ctx, topics)
 	retentions := oldest.Retentions(ctx, in.cluster, slices.Sorted(maps.Keys(lagging)))
 	records, failed := in.oldest.Find(ctx, oldest.Search{
 		Cluster: in.cluster, Topics: topics, Ends: ends,

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -110,6 +111,33 @@ func TestClusterChangeDuringDescribeGroups(t *testing.T) {
 		"moves":             {Before: groupOnBroker1, After: groupOnBroker2, Want: either},
 		"crashes":           {Before: groupOnBroker1, After: groupFailover, Want: either},
 		"moves after a gap": {Before: groupOnBroker1, During: &groupOffline, After: groupOnBroker2, Want: either},
+	})
+}
+
+func TestClusterChangeDuringAwaitedFailover(t *testing.T) {
+	summarize := func(groups ...string) changetest.Call {
+		return func(ctx context.Context, client *kgo.Client) (summary string) {
+			impatient, err := kgo.NewClient(append(client.Opts(), kgo.RequestRetries(1))...)
+			if err != nil {
+				return err.Error()
+			}
+			defer impatient.Close()
+			answer, _ := inspect.New(impatient).DescribeGroups(ctx, inspect.GroupDetails{AwaitFailover: true}, groups...)
+			for _, g := range answer.Data {
+				summary += g.Group + orDash(g.Coordinator) + " "
+			}
+			return withCodes(strings.TrimSpace(summary), answer.Errors)
+		}
+	}
+	unfenced := clusterState{Offsets: groupOnBroker1.Offsets, Epoch: 1, Down: []int32{1}, Unfenced: true}
+	lost := clusterState{Offsets: groupOffline.Offsets, Epoch: 2, Down: []int32{1}}
+	crash := func(after clusterState, want ...string) changetest.Change {
+		return changetest.Change{Before: groupOnBroker1, During: &unfenced, Lasts: 5 * time.Second, After: after, Want: want}
+	}
+	changetest.Run(t, summarize("g"), clusterChanges{"one group": crash(groupFailover, "g2", "g1")})
+	changetest.Run(t, summarize(), clusterChanges{
+		"all groups":       crash(groupFailover, "f0 g2 h2", "f0 g1 h2"),
+		"no other replica": crash(lost, "f0 h2 LEADER_NOT_AVAILABLE", "f0 g1 h2 COORDINATOR_NOT_AVAILABLE", "f0 g1 h2"),
 	})
 }
 

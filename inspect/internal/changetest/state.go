@@ -62,7 +62,7 @@ func (s State) respond(node int32, req kmsg.Request) kmsg.Response {
 		s.listOffsets(node, req.(*kmsg.ListOffsetsRequest), resp)
 	case *kmsg.ListGroupsResponse:
 		for _, group := range Groups {
-			if s.coordinator(group) == node {
+			if s.groupCode(node, group) == 0 {
 				resp.Groups = append(resp.Groups, kmsg.ListGroupsResponseGroup{Group: group, GroupState: "Empty"})
 			}
 		}

@@ -9,9 +9,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect/internal/changetest"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
+	"github.com/groupkit/groupkit/internal/testutil/scripted"
 )
 
 type (
@@ -93,18 +95,61 @@ func TestClusterChangeDuringAwaitCoordinators(t *testing.T) {
 	})
 }
 
-func TestClusterChangeDuringAllGroups(t *testing.T) {
+func TestClusterChangeDuringFollowGroups(t *testing.T) {
 	call := func(ctx context.Context, client *kgo.Client) string {
 		cluster := New(client)
 		_, metadata, err := cluster.OffsetsTopicAndBrokers(ctx)
 		if err != nil {
 			return err.Error()
 		}
-		listing := cluster.AllGroups(ctx, metadata)
+		listing, _ := cluster.FollowGroups(ctx, metadata, nil)
 		return fmt.Sprint(wire.SortedKeys(listing.Groups), listing.Problems)
 	}
 	changetest.Run(t, call, clusterChanges{
 		"all groups move": {Before: ledBy(1), After: clusterState{Offsets: []int32{1, 2, 0}}, Want: []string{"[f g h] []"}},
+	})
+}
+
+// The brokers announce the new coordinator three seconds before it has the group.
+func TestClusterChangeBeforeTheGroupsAreLoaded(t *testing.T) {
+	outdated := kmsg.MetadataResponseTopic{Topic: new(OffsetsTopicName)}
+	metadata := &kmsg.MetadataResponse{}
+	for node := range int32(3) {
+		metadata.Brokers = append(metadata.Brokers, scripted.Broker(node))
+		outdated.Partitions = append(outdated.Partitions, kmsg.MetadataResponseTopicPartition{Partition: node, Leader: node})
+	}
+	metadata.Topics = append(metadata.Topics, outdated)
+	call := func(ctx context.Context, client *kgo.Client) string {
+		listing, _ := New(client).FollowGroups(AwaitFailover(ctx), metadata, nil)
+		return fmt.Sprint(wire.SortedKeys(listing.Groups), listing.Problems)
+	}
+	moveTo := func(after clusterState) changetest.Change {
+		return changetest.Change{Before: ledBy(1), During: resigned(after), Lasts: 3 * time.Second, After: after, Want: []string{"[f g h] []"}}
+	}
+	changetest.Run(t, call, clusterChanges{"moves": moveTo(ledBy(2)), "crashes": moveTo(without(1, ledBy(2)))})
+}
+
+func TestClusterChangeDuringAwaitedFailover(t *testing.T) {
+	call := func(ctx context.Context, client *kgo.Client) string {
+		impatient, err := kgo.NewClient(append(client.Opts(), kgo.RequestRetries(1))...)
+		if err != nil {
+			return err.Error()
+		}
+		defer impatient.Close()
+		moving := PartitionID{Topic: "a", Partition: 1}
+		topics := map[string]*TopicLeaders{"a": {Leaders: []int32{0, 1}}}
+		cluster := New(impatient)
+		ctx = AwaitFailover(ctx)
+		ends, problems := cluster.LogEnds(ctx, topics, []PartitionID{moving})
+		if ends[moving].End == 2 && LeaderIn(cluster.LeadersAfterFailover(ctx, topics), moving) != 2 {
+			return "an outdated leader"
+		}
+		return fmt.Sprint(ends[moving], problems)
+	}
+	unfenced := without(1, ledBy(1))
+	unfenced.Unfenced = true
+	changetest.Run(t, call, clusterChanges{
+		"a leader is fenced": {Before: ledBy(1), During: &unfenced, Lasts: 9 * time.Second, After: without(1, ledBy(2)), Want: []string{"{2 2 2} []", "{1 1 1} []"}},
 	})
 }
 

@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -179,7 +180,12 @@ func (r *endsReader) read(ctx context.Context, partitions []PartitionID) {
 }
 
 func (r *endsReader) readFromLeader(ctx context.Context, leader int32, kind endKind, partitions []PartitionID) {
-	resp, err := One[*kmsg.ListOffsetsResponse](ctx, r.cluster, leader, EndsRequest(kind, partitions))
+	resp, err := throughFailover(ctx, r.cluster, leader, func(ctx context.Context) (*kmsg.ListOffsetsResponse, error) {
+		return One[*kmsg.ListOffsetsResponse](ctx, r.cluster, leader, EndsRequest(kind, partitions))
+	})
+	if errors.Is(err, errFenced) {
+		err = kerr.LeaderNotAvailable
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err != nil {

@@ -4,21 +4,46 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/groupkit/groupkit/inspect/internal/exchange"
+	"github.com/groupkit/groupkit/inspect/internal/wire"
+	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/internal/xtime"
 )
 
-// fencingPoll is the interval of the checks whether a coordinator that does not respond has been fenced.
-const fencingPoll = 2 * time.Second
+const (
+	// fencingPoll is the interval of the checks whether a broker that does not respond has been fenced.
+	fencingPoll = 2 * time.Second
+	// failoverTime is how long KRaft can take to fence a broker: its session of nine seconds, which starts
+	// again after an election if the broker was also the controller.
+	failoverTime = 20 * time.Second
+)
 
-// unlessFenced calls send, which sends requests to a coordinator. A broker that has crashed or hangs cannot say
-// that its groups have moved. So if the cluster no longer lists it, send is canceled, and the error is
-// COORDINATOR_NOT_AVAILABLE.
+// errFenced is the error of a request to a broker that the cluster no longer lists.
+var errFenced = fmt.Errorf("the broker is down: %w", kerr.CoordinatorNotAvailable)
+
+type failoverDeadlineKey struct{}
+
+// AwaitFailover returns a context whose requests to an unreachable coordinator or partition leader are repeated
+// until it is fenced. They share one deadline, so a broker that stays unreachable delays a call only once.
+func AwaitFailover(ctx context.Context) context.Context {
+	return context.WithValue(ctx, failoverDeadlineKey{}, time.Now().Add(failoverTime))
+}
+
+func awaitsFailover(ctx context.Context) bool {
+	deadline, _ := ctx.Value(failoverDeadlineKey{}).(time.Time)
+	return time.Now().Before(deadline)
+}
+
+// unlessFenced calls send, which sends requests to a broker. A broker that has crashed or hangs cannot say that
+// its groups and partitions have moved. So once the cluster no longer lists it, send is canceled, and the error
+// is errFenced.
 func unlessFenced[T any](ctx context.Context, cluster *Cluster, node int32, send func(context.Context) (T, error)) (T, error) {
 	sending, cancel := context.WithCancel(ctx)
 	var fenced bool
@@ -30,17 +55,54 @@ func unlessFenced[T any](ctx context.Context, cluster *Cluster, node int32, send
 		}
 	})
 	value, err := send(sending)
+	for isDisconnected(err) && awaitsFailover(ctx) && xtime.Sleep(sending, coordinatorPause) {
+		value, err = send(sending)
+	}
 	cancel()
 	polling.Wait()
 
-	_, responded := errors.AsType[*kerr.Error](err)
-	if err == nil || responded || ctx.Err() != nil {
+	if !isUnanswered(err) || ctx.Err() != nil {
 		return value, err
 	}
 	if fenced || cluster.isFenced(ctx, node) {
-		err = fmt.Errorf("broker %d is down: %w", node, kerr.CoordinatorNotAvailable)
+		err = problem.BrokerError{Node: node, Err: errFenced}
 	}
 	return value, err
+}
+
+// throughFailover is unlessFenced if ctx awaits a failover. Otherwise it only calls send, because the checks
+// would delay a partial answer.
+func throughFailover[T any](ctx context.Context, cluster *Cluster, node int32, send func(context.Context) (T, error)) (T, error) {
+	if !awaitsFailover(ctx) {
+		return send(ctx)
+	}
+	return unlessFenced(ctx, cluster, node, send)
+}
+
+// LeadersAfterFailover looks up the leaders of topics again if ctx awaits a failover, because a request since the
+// last lookup may have outlasted one.
+func (cluster *Cluster) LeadersAfterFailover(ctx context.Context, topics map[string]*TopicLeaders) map[string]*TopicLeaders {
+	if !awaitsFailover(ctx) {
+		return topics
+	}
+	ctx, cancel := Optional(ctx)
+	defer cancel()
+	latest := maps.Clone(topics)
+	for name, topic := range cluster.Leaders(ctx, wire.SortedKeys(topics), nil).ByName {
+		if topic.Err == nil {
+			latest[name] = topic
+		}
+	}
+	return latest
+}
+
+// isDisconnected reports whether err may come from a broker that has crashed or hangs.
+func isDisconnected(err error) bool { return isUnanswered(err) && exchange.IsTransient(err) }
+
+// isUnanswered reports whether a request failed without a Kafka error code.
+func isUnanswered(err error) bool {
+	_, hasCode := errors.AsType[*kerr.Error](err)
+	return err != nil && !hasCode
 }
 
 // isFenced reports whether Metadata omits a broker. It returns false if that request fails.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -90,7 +89,9 @@ func (cluster *Cluster) Groups(ctx context.Context, brokers []kmsg.MetadataRespo
 		go func() {
 			slots <- struct{}{}
 			defer func() { <-slots }()
-			resp, err := groupsOf(ctx, cluster, broker.NodeID)
+			resp, err := throughFailover(ctx, cluster, broker.NodeID, func(ctx context.Context) (*kmsg.ListGroupsResponse, error) {
+				return groupsOf(ctx, cluster, broker.NodeID)
+			})
 			results <- result{broker.NodeID, resp, err}
 		}()
 	}
@@ -129,28 +130,6 @@ func (cluster *Cluster) Groups(ctx context.Context, brokers []kmsg.MetadataRespo
 	}
 	slices.SortFunc(all.Problems, func(a, b problem.Problem) int { return strings.Compare(a.Target, b.Target) })
 	return all
-}
-
-// AllGroups lists the groups of all brokers. metadata must include __consumer_offsets.
-//
-// A group that moves between two brokers' responses may be in neither. So if the topic's leaders have changed
-// meanwhile, the groups are listed once more, unless the listing already reports that it is incomplete.
-func (cluster *Cluster) AllGroups(ctx context.Context, metadata *kmsg.MetadataResponse) Listing {
-	listing := cluster.Groups(ctx, metadata.Brokers, nil)
-	before := OffsetsTopicFrom(metadata)
-	if before.Count == nil || len(listing.Problems) > 0 {
-		return listing
-	}
-	checking, cancel := Optional(ctx)
-	defer cancel()
-	after, metadata, err := cluster.OffsetsTopicAndBrokers(checking)
-	if err != nil || after.hasLeadersOf(before) {
-		return listing
-	}
-	again := cluster.Groups(ctx, metadata.Brokers, nil)
-	maps.Copy(listing.Groups, again.Groups)
-	listing.Problems = again.Problems
-	return listing
 }
 
 // groupsOf lists one broker's groups, retrying while the coordinator is loading.

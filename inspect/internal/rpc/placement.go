@@ -158,9 +158,13 @@ func probeNames(kind CoordinatorKind, like []string) []string {
 	}
 	names := make([]string, probeCount)
 	for i := range names {
-		names[i] = fmt.Sprintf("%s-probe-%x:AAAAAAAAAAAAAAAAAAAAAg:0", prefix, uint32(i+1)*2654435761)
+		names[i] = probeName(prefix, i)
 	}
 	return names
+}
+
+func probeName(prefix string, i int) string {
+	return fmt.Sprintf("%s-probe-%x:AAAAAAAAAAAAAAAAAAAAAg:0", prefix, uint32(i+1)*2654435761)
 }
 
 // modulusOf infers the modulus of one broker.
