@@ -70,7 +70,7 @@ const (
 // The verdict is not [explain.Fine] if one of these calls reports a fault of the group, such as
 // [CodeCommittedBeyondEnd], or if a partition of a stable group does not have exactly one owner that
 // subscribes to its topic. Fine is not [explain.Certain] if part of the history could not be read.
-// If the lag of a partition is unknown, [explain.Diagnosis.Progress] is nil, and the advice says so.
+// If the lag of a partition is unknown, the others are still judged; see [explain.Diagnosis.Progress].
 //
 // A stall is [explain.Likely] only if offsets or a member's log confirm it, because a record's
 // timestamp may not be its arrival time. If the local clock, the coordinator's clock and the

@@ -230,13 +230,20 @@ func isTooHigh(end explain.TimedOffset, sampled []explain.TimedOffset) bool {
 	})
 }
 
+// isQuiet reports whether a partition without a commit has received no record since its assignment. The lookup
+// misses records with old timestamps, so the samples must agree.
+func (f *groupFacts) isQuiet(p rpc.PartitionID) bool {
+	first, isLookedUp := f.arrivals[p]
+	return isLookedUp && first.offset < 0 && f.samples.rate(p) == 0
+}
+
 // offsetHistories returns an observation for each partition with a committed offset or an unknown lag.
 func (f *groupFacts) offsetHistories(group *Group) []explain.Observation {
 	isShare := wire.OrEmpty(group.Type) == wire.TypeShare // it has no commits
 	var all []explain.Observation
 	for _, row := range group.Lag.Partitions {
 		p := row.id()
-		history := &explain.OffsetHistory{Topic: p.Topic, Partition: p.Partition, LagUnknown: isLagUnknown(row)}
+		history := &explain.OffsetHistory{Topic: p.Topic, Partition: p.Partition, LagUnknown: isLagUnknown(row), Quiet: f.isQuiet(p)}
 		if !isShare {
 			history.Commits, history.Ends = f.commits.all[p], f.samples.ends(p)
 		}

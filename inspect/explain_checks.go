@@ -23,6 +23,13 @@ func inconclusiveCheck(kind explain.CheckKind, text string) explain.Check {
 	return explain.Check{Kind: kind, Result: explain.CheckInconclusive, Text: text}
 }
 
+// doubtProgress returns an inconclusive check of the group's progress, with the step that would settle it.
+func doubtProgress(text, step string) []explain.Check {
+	check := inconclusiveCheck(explain.CheckProgress, text)
+	check.Do = step
+	return []explain.Check{check}
+}
+
 func failedCheck(kind explain.CheckKind, confidence explain.Sureness, text string) explain.Check {
 	return explain.Check{Kind: kind, Result: explain.CheckFailed, Sure: confidence, Text: text}
 }
@@ -162,15 +169,23 @@ func (f *groupFacts) checkDescription() []explain.Check {
 // checkHistory returns an inconclusive check if a limit hid part of the requested history.
 func (f *groupFacts) checkHistory() []explain.Check {
 	if f.interrupted {
-		return []explain.Check{inconclusiveCheck(explain.CheckProgress, "the history in __consumer_offsets: reading was interrupted")}
+		return doubtProgress("the history in __consumer_offsets: reading was interrupted", "Run it again, and let it finish.")
 	}
 	if limits := ofClass(classLimit, f.historyWarnings()); len(limits) > 0 {
-		return []explain.Check{inconclusiveCheck(explain.CheckHistory, "part of the group's history: see the warnings")}
+		remedy := "see the warnings"
+		if len(limits) == 1 && f.isLogDenied() {
+			remedy = grantLog
+		}
+		return []explain.Check{inconclusiveCheck(explain.CheckHistory, "part of the group's history: "+remedy)}
 	}
 	if f.eventsErr != nil {
 		return []explain.Check{inconclusiveCheck(explain.CheckHistory, "part of the members' logs: see the errors")}
 	}
 	return nil
+}
+
+func (f *groupFacts) isLogDenied() bool {
+	return slices.ContainsFunc(f.logProblems, func(p Problem) bool { return p.Code == CodeNotAuthorized })
 }
 
 // skippedChecks lists the limits that do not lower the confidence, such as optional permissions.

@@ -43,7 +43,7 @@ func (f *groupFacts) checkEarlierOffsets(lag *GroupLag) []explain.Check {
 	}
 	// A burst of records that were consumed, and deleted later, looks the same.
 	text := fmt.Sprintf("whether records in %s were deleted unconsumed: the committed offset jumped over the log start offset, as after auto.offset.reset; check the members' logs", namePartitions(jumped))
-	return []explain.Check{inconclusiveCheck(explain.CheckProgress, text)}
+	return doubtProgress(text, "Check the members' logs for an offset reset.")
 }
 
 // jumpsOver reports whether successive commits passed an offset in one unusually large step.

@@ -14,45 +14,61 @@ import (
 
 const (
 	allowMoreTime = "allow more time (--timeout 1m)"
+	grantLog      = "grant DESCRIBE and READ on the topic " + rpc.OffsetsTopicName
+
+	stepAllowTime = "Allow more time (--timeout 1m)."
+	stepObserve   = "Observe the group for longer (--for 2m)."
+
 	// enoughHistory is the shortest period that shows repeated rebalances.
 	enoughHistory = 2 * time.Minute
 )
 
 // checkUnread returns an inconclusive check for each reason why the group's progress is not fully known.
 func (f *groupFacts) checkUnread() []explain.Check {
-	var checks []explain.Check
-	for _, doubt := range []string{f.unreadLag(), f.unreadRecords(), f.unreadPast()} {
-		if doubt != "" {
-			checks = append(checks, inconclusiveCheck(explain.CheckProgress, doubt))
-		}
-	}
-	return checks
+	return slices.Concat(f.unreadLag(), f.unreadRecords(), f.unreadPast())
 }
 
-// unreadLag says why the lag is missing, or returns "". The errors of [Inspector.DescribeGroups] are no
+// unreadLag says why the lag is missing. The errors of [Inspector.DescribeGroups] are no
 // faults: they also cover topics that the group no longer consumes, and checkTopics covers the rest.
-func (f *groupFacts) unreadLag() string {
+func (f *groupFacts) unreadLag() []explain.Check {
 	const subject = "whether the group is making progress: "
 	failure := f.recorder.Problem
 	switch {
 	case len(f.described.Errors) > 0:
 		failure = &f.described.Errors[0]
 	case f.how.NoLag, f.recorder.Absent, len(f.described.Data) > 0:
-		return ""
+		return nil
 	case failure == nil:
-		return subject + "its lag was not read; " + allowMoreTime
+		return doubtProgress(subject+"its lag was not read; "+allowMoreTime, stepAllowTime)
 	}
-	if failure.Code == CodeUnreachable { // its message does not name the flag
-		return subject + failure.Message + "; " + allowMoreTime
+	switch failure.Code {
+	case CodeUnreachable: // its message does not name the flag
+		return doubtProgress(subject+failure.Message+"; "+allowMoreTime, stepAllowTime)
+	case CodeTimeout:
+		return doubtProgress(subject+failure.Message, stepAllowTime)
 	}
-	return subject + failure.Message
+	return doubtProgress(subject+failure.Message, "Fix this error first: "+failure.Message+".")
 }
 
-// unreadRecords names the partitions that stand still before a single unread offset, or returns "".
-func (f *groupFacts) unreadRecords() string {
+// checkUncommitted doubts the partitions that have no commit and no known backlog. Package explain describes
+// the quiet ones.
+func (f *groupFacts) checkUncommitted(partitions []rpc.PartitionID) []explain.Check {
+	partitions = slices.DeleteFunc(partitions, f.isQuiet)
+	if len(partitions) == 0 {
+		return nil
+	}
+	subject := fmt.Sprintf("whether the members consume %s: the group has no committed offset there, and ", namePartitions(partitions))
+	if _, isLookedUp := f.arrivals[partitions[0]]; !isLookedUp {
+		return doubtProgress(subject+"the lookup of new records failed; "+allowMoreTime, stepAllowTime)
+	}
+	return doubtProgress(subject+"the new records have old timestamps (--for 2m)", stepObserve)
+}
+
+// unreadRecords names the partitions that stand still before a single unread offset.
+func (f *groupFacts) unreadRecords() []explain.Check {
 	group := f.groupWithLag()
 	if group == nil || wire.OrEmpty(group.Type) == wire.TypeShare {
-		return ""
+		return nil
 	}
 	var partitions []rpc.PartitionID
 	for _, row := range group.Lag.Partitions {
@@ -65,9 +81,13 @@ func (f *groupFacts) unreadRecords() string {
 		}
 	}
 	if len(partitions) == 0 {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("whether a record or only a transaction marker waits in %s: grant READ on the topic if that is missing, or %s", namePartitions(partitions), allowMoreTime)
+	text := fmt.Sprintf("whether a record or only a transaction marker waits in %s: grant READ on the topic if that is missing, or %s", namePartitions(partitions), allowMoreTime)
+	if slices.ContainsFunc(f.described.Warnings, func(p Problem) bool { return p.Code == CodeTimeout }) {
+		return doubtProgress(text, stepAllowTime)
+	}
+	return doubtProgress(text, fmt.Sprintf("Grant READ on the topic %q, if that is missing.", partitions[0].Topic))
 }
 
 // mayBeMarker reports whether a partition's lag is a single offset that could not be read.
@@ -77,13 +97,13 @@ func mayBeMarker(row PartitionLag) bool {
 	return hasLag && isUnread && !row.position(progress.Unread).HasBacklog()
 }
 
-// unreadPast describes a history that is too short to clear a group with lag, or returns "".
-func (f *groupFacts) unreadPast() string {
+// unreadPast describes a history that is too short to clear a group with lag.
+func (f *groupFacts) unreadPast() []explain.Check {
 	group := f.groupWithLag()
 	limits := ofClass(classLimit, f.logProblems)
 	isLimited := len(limits) > 0 || f.how.NoLog
 	if !isLimited || group == nil || !slices.ContainsFunc(group.Lag.Partitions, isBacklogged) {
-		return ""
+		return nil
 	}
 	from := f.began
 	remedy := ""
@@ -97,13 +117,14 @@ func (f *groupFacts) unreadPast() string {
 	case CodeTimeout, CodeUnreachable:
 		remedy = ", or " + allowMoreTime
 	case CodeNotAuthorized:
-		remedy = ", or grant DESCRIBE and READ on the topic " + rpc.OffsetsTopicName
+		remedy = ", or " + grantLog
 	}
 	seen := f.period.To.Sub(from)
 	if seen.Round(defaultRecording) >= enoughHistory { // the last poll precedes the end of Explaining.For
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("the group's progress before the last %s: observe it for longer (--for 2m)%s", seen.Round(time.Second), remedy)
+	text := fmt.Sprintf("the group's progress before the last %s: observe it for longer (--for 2m)%s", seen.Round(time.Second), remedy)
+	return doubtProgress(text, stepObserve)
 }
 
 func isBacklogged(row PartitionLag) bool {

@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -77,16 +78,53 @@ func TestExplainTakesNoRepeatedCommitForProgress(t *testing.T) {
 }
 
 // With auto.offset.reset=earliest, all of the partition's records wait, although none arrives.
-func TestExplainShowsNoZeroForUncommittedRecords(t *testing.T) {
-	f := factsOf("classic", ownerOf("a", "orders", 0, 1))
+func TestExplainShowsNoExactLagForUncommittedRecords(t *testing.T) {
 	row := PartitionLag{Topic: "orders", Uncommitted: true, Member: new("a"), Start: new(int64), End: new(int64(68_000))}
-	f.groupWithLag().Lag.Partitions[0] = row
-	f.loggedFrom = f.began.Add(-time.Hour)
-	f.arrivals = map[rpc.PartitionID]timedOffset{row.id(): {offset: -1}}
-	f.samples.add(f.groupWithLag())
-	f.samples[0].at = f.began
-	f.mergePollsWithLog()
-	if got := f.diagnose().Progress; got != nil {
-		t.Errorf("got %q, want no figures", got)
+	for _, test := range []struct {
+		name          string
+		change        func(*groupFacts)
+		figures, step string
+	}{
+		{"no record arrives", func(*groupFacts) {}, "lag at least 0", "auto.offset.reset"},
+		{"no lag is measured", func(f *groupFacts) { f.groupWithLag().Lag.Partitions = []PartitionLag{row} }, "<nil>", "auto.offset.reset"},
+		{"the lookup failed", func(f *groupFacts) { f.arrivals = nil }, "<nil>", "(--timeout 1m)"},
+		{"records with old timestamps arrive", func(f *groupFacts) {
+			f.samples[0].offsets[row.id()] = sampledOffsets{committed: -1, end: *row.End - 5}
+		}, "<nil>", "(--for 2m)"},
+	} {
+		f := factsOf("classic", ownerOf("a", "orders", 0, 1))
+		f.groupWithLag().Lag.Partitions[0] = row
+		f.loggedFrom = f.began.Add(-time.Hour)
+		f.arrivals = map[rpc.PartitionID]timedOffset{row.id(): {offset: -1}}
+		for i, at := range []time.Time{f.began, f.period.To} {
+			f.samples.add(f.groupWithLag())
+			f.samples[i].at = at
+		}
+		f.mergePollsWithLog()
+		test.change(f)
+		d := f.diagnose()
+		if step := d.Verdicts[0].Do; !strings.Contains(fmt.Sprint(d.Progress), test.figures) || !strings.Contains(step, test.step) {
+			t.Errorf("%s: got %v and %q, want %q and %q", test.name, d.Progress, step, test.figures, test.step)
+		}
+	}
+}
+
+func TestExplainSuggestsNoFlagThatWasGiven(t *testing.T) {
+	for _, test := range []struct {
+		polling, timeout time.Duration
+		want             []string
+	}{
+		{5 * time.Second, 8 * time.Second, []string{"(--for 2m)", "(--timeout 1m)"}},
+		{2 * time.Minute, time.Minute - time.Millisecond, []string{"(--for 4m)", "(--timeout 2m)"}},
+		{10 * time.Minute, 0, []string{"(--for 20m)", "(--timeout 1m)"}},
+	} {
+		f := factsOf("classic", ownerOf("a", "orders", 0, 1))
+		f.how.For, f.timeout = test.polling, test.timeout
+		f.recorder.Seen = f.recorder.Seen[:1] // the other polls failed
+		f.described.Data = nil
+		d := f.diagnose()
+		if got := suggestedFlag.FindAllString(fmt.Sprint(d.Verdicts, d.Unknown), -1); !slices.Equal(got, test.want) {
+			t.Errorf("after --for %v --timeout %v: got %q, want %q", test.polling, test.timeout, got, test.want)
+		}
 	}
 }

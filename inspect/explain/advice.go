@@ -36,10 +36,13 @@ func unlessOften(often bool, ordinary, remedy string) string {
 	return fmt.Sprintf("Nothing, if %s. Otherwise: %s", ordinary, lowerFirst(remedy))
 }
 
+// adviceOutlastHandler is for clients that send heartbeats from the handler's thread.
+const adviceOutlastHandler = "In kafkajs and aiokafka, a slow or blocking handler stops the heartbeats: raise session.timeout.ms above its duration."
+
 // Advice for members that leave and return.
 var (
 	adviceFindCrash = advice{
-		consumers:  "Check that member's logs from just before it leaves. Either it keeps restarting or failing (a crash loop, a liveness probe, a handler error), or it takes too long between polls. In that case a Java consumer leaves the group (max.poll.interval.ms), and so does a groupkit member with StallLeave (member.Config.StallTimeout).",
+		consumers:  "Check that member's logs from just before it leaves. Either it keeps restarting or failing (a crash loop, a liveness probe, a handler error), or it takes too long between polls. In that case a Java consumer leaves the group (max.poll.interval.ms), and so does a groupkit member with StallLeave (member.Config.StallTimeout). " + adviceOutlastHandler,
 		candidates: "Check that candidate's logs from just before it leaves: it keeps restarting or failing (a crash loop, a liveness probe, an error in its work as leader).",
 		connect:    "Check that worker's logs from just before it leaves: it keeps restarting or failing (a crash loop, a liveness probe, too little memory for its tasks).",
 		streams:    "Check that instance's logs from just before it leaves. Either it keeps restarting or failing (a crash loop, a liveness probe, an uncaught exception), or it takes too long between polls (max.poll.interval.ms).",
@@ -74,7 +77,9 @@ var (
 		connect:    adviceNothingIfPlanned,
 		streams:    adviceNothingIfPlanned + " To restart without rebalances, use static membership (group.instance.id) and a session.timeout.ms longer than a restart.",
 	}
-	adviceObserveDeparture = "It is unknown whether the member leaves, or is evicted because it is slow or misses heartbeats. Observe the group for a minute or more while it happens (--for 2m)."
+	adviceUnknownDeparture = "It is unknown whether the member leaves, or is evicted because it is slow or misses heartbeats."
+
+	adviceObserveDeparture = "Observe the group for a minute or more while it happens (--for 2m)."
 
 	adviceCheckFenced = "If its log shows FENCED_INSTANCE_ID, two processes share the instance id and replace each other: give each its own (group.instance.id, kgo.InstanceID)."
 
@@ -218,17 +223,19 @@ const (
 
 	adviceFixShared = "Fix the problem that the member reports, such as a database or service that is down. Skipping records does not help."
 
-	adviceFindCrashOnRecord = "Check the members' logs from just before they go away. If that began with a deployment, roll it back. Otherwise one record may be crashing them."
+	adviceFindCrashOnRecord = "Check the members' logs from just before they go away. If that began with a deployment, roll it back. Otherwise one record may be crashing them, or may take longer than max.poll.interval.ms. " + adviceOutlastHandler
 
 	adviceFindCommit = "Check the owner's log: it is stuck before its first commit, or commits are disabled (enable.auto.commit, kgo.DisableAutoCommit). If it stores its offsets elsewhere, Kafka cannot show its progress: exclude the group from the exporter (--exclude)."
 
 	adviceConfirmStall = "If the members have just started or commit rarely, observe the group for longer (--for 2m)."
 
-	adviceSeeUnknown = "Check again as described under \"not seen\" (in JSON, unknown)."
+	adviceCheckStartOffset = "Check auto.offset.reset. Unless it is latest, the owner may be stuck before its first commit: read its log."
 
 	adviceCheckAgain = "Check again in a few minutes that the lag keeps shrinking."
 
 	adviceCheckTurns = "Check again in a few minutes. Many clients finish the fetched records of one partition before the next. A partition that still waits once its owner has caught up is stalled."
+
+	adviceLimitTurns = "If your client handles partitions concurrently, pass --stall-after 1m to report such a wait as a stall."
 
 	adviceFindProducer = "Restart the transactional producer of that topic, or wait for its transaction.timeout.ms. To see its name, grant READ on the topic and DESCRIBE on transactional ids. If it has none even then, the transaction may be hanging: confirm that with kafka-transactions.sh find-hanging before you abort it, which discards its records."
 
@@ -259,7 +266,7 @@ const (
 
 	adviceCreateTopic = "Correct the topic's name in the members' subscription, or create the topic."
 
-	adviceCheckAssignor = "Nothing, if the assignor leaves these partitions unassigned on purpose (assign.Partial). New partitions are assigned once the group leader refreshes its metadata, by default within five minutes. Otherwise check the leader's log (--events)."
+	adviceCheckAssignor = "Nothing, if the assignor leaves these partitions unassigned on purpose (assign.Partial). Otherwise restart one member to trigger a rebalance. Most clients notice new topics and partitions within five minutes, but a kafka-go reader needs WatchPartitionChanges. If the partitions stay unassigned, check the group leader's log (--events)."
 
 	adviceFixAssignment = "Check the group leader's assignor (groupctl group describe names the leader). A partition with several owners is processed more than once, and an owner that does not subscribe to the topic may never consume it. If the subscriptions differ, give all members the same topics. If a static member restarted with other topics, trigger a rebalance (groupctl group remove-member)."
 

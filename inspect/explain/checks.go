@@ -16,6 +16,9 @@ type Check struct {
 	// Text states the result as a clause, such as "orders-2 has no leader". For
 	// [CheckInconclusive], it is the entry for [Diagnosis.Unknown].
 	Text string
+	// Do is a sentence with the step that would settle an inconclusive [CheckProgress]. Empty means to
+	// observe the group for longer.
+	Do string
 	// Sure is the confidence that a failure harms the group. Empty means [Certain].
 	Sure Sureness
 	// Partitions cannot be consumed because of the failure, so no member is blamed for their backlogs.
@@ -212,7 +215,10 @@ func listChecks(h *history, f *finding) {
 			f.limitConfidence(Possible)
 		}
 	}
-	if f.keepsUp {
+	switch {
+	case f.keepsUp && h.pace.isLagUnknown():
+		pass(SourcePoll, "the partitions with a committed offset keep up")
+	case f.keepsUp:
 		pass(SourcePoll, "no partition is stalled, and the group keeps up")
 	}
 	if slices.ContainsFunc(h.all, func(o Observation) bool { return o.Said != nil && o.Said.Level != "" }) {

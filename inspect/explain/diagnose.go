@@ -48,6 +48,7 @@ func diagnose(h *history) (Diagnosis, []*finding) {
 	}
 	d.Progress = groupFigures(h)
 	d.Unknown = append(listUnknown(h), unknownPace(h)...)
+	d.Unknown = append(d.Unknown, unknownQuiet(h)...)
 	d.Unknown = append(d.Unknown, unknownLeftovers(h)...)
 	return d, all
 }
@@ -86,6 +87,7 @@ func findings(h *history, ordinary *finding) []*finding {
 		addPaceDoubts(h, first)
 	}
 	nameRewind(h, all[0])
+	quotePartialFigures(h, all[0])
 	for _, f := range all {
 		finish(f)
 		if f.Cause == Fine {

@@ -41,7 +41,8 @@
 // unless [Limits.StallAfter] is set.
 //
 // If a lag is unknown ([OffsetHistory.LagUnknown]), or [CheckProgress] is inconclusive, the group is not
-// said to keep up, and the advice is to check again.
+// said to keep up, and the advice names the step that would show more. The partitions that were read
+// are still judged, and their lag is given as a lower bound.
 //
 // The advice mentions skipping a record only if a member logged a failure on that single record, and
 // no other partition fails. The suggested command is always a dry run.

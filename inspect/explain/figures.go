@@ -21,15 +21,30 @@ type Progress struct {
 	Lag int64 `json:"lag"`
 	// Age is the age of the oldest waiting record, 0 if there is none, or nil if it is unknown.
 	Age *watch.Millis `json:"ageMs"`
+	// AtLeast means that Lag and Age are lower bounds, because the figures omit partitions that have old
+	// records but no committed offset ([OffsetHistory.Quiet]). [Diagnosis.Unknown] names them.
+	AtLeast bool `json:"atLeast,omitempty"`
 }
 
 // String formats the figures, such as "arriving 200/s, handled 98/s, lag 22000, age 1m50s".
 func (p Progress) String() string {
 	age := "unknown"
 	if p.Age != nil {
-		age = about.Duration(p.Age.Duration())
+		age = p.qualifier() + about.Duration(p.Age.Duration())
 	}
-	return fmt.Sprintf("arriving %s, handled %s, lag %d, age %s", describeRate(p.Arriving), describeRate(p.Handled), p.Lag, age)
+	return fmt.Sprintf("arriving %s, handled %s, lag %s%d, age %s", describeRate(p.Arriving), describeRate(p.Handled), p.qualifier(), p.Lag, age)
+}
+
+// qualifier precedes the lag or the age in a text.
+func (p Progress) qualifier() string {
+	if p.AtLeast {
+		return "at least "
+	}
+	return ""
+}
+
+func (p Progress) describeBacklog() string {
+	return "a backlog of " + p.qualifier() + countNoun(int(p.Lag), "offset")
 }
 
 func describeRate(perSecond *float64) string {
@@ -42,17 +57,37 @@ func describeRate(perSecond *float64) string {
 	return fmt.Sprintf("%.2g/s", *perSecond)
 }
 
-// groupFigures returns nil if the lag was not sampled, or is unknown in any partition.
-func groupFigures(h *history) *Progress {
+// knownFigures returns the figures of the partitions that were read, or nil if there are none.
+func knownFigures(h *history) *Progress {
+	var figures Progress
 	switch {
-	case h.pace.isLagUnknown:
-		return nil
 	case h.pace.isSampled:
-		return new(figuresOf(h.pace.partitions...))
+		figures = figuresOf(h.pace.partitions...)
 	case len(h.lags) > 0:
-		return &Progress{Arriving: h.pace.total.Arriving, Handled: h.pace.total.Handled, Lag: h.lags[len(h.lags)-1].Lag.Lag}
+		figures = Progress{Arriving: h.pace.total.Arriving, Handled: h.pace.total.Handled, Lag: h.lags[len(h.lags)-1].Lag.Lag}
+	default:
+		return nil
 	}
-	return nil
+	figures.AtLeast = h.pace.isLagUnknown()
+	return &figures
+}
+
+// groupFigures returns [Diagnosis.Progress]. Scripts take it for the whole group, so it may omit only quiet partitions.
+func groupFigures(h *history) *Progress {
+	if len(h.pace.unread) > 0 {
+		return nil
+	}
+	return knownFigures(h)
+}
+
+// quotePartialFigures adds the figures that groupFigures withholds to a verdict's evidence.
+func quotePartialFigures(h *history, verdict *finding) {
+	figures := knownFigures(h)
+	if figures == nil || len(h.pace.unread) == 0 {
+		return
+	}
+	text := fmt.Sprintf("the lag of %s is unknown; as far as read: %s", abbreviateList(h.pace.unread, ", "), figures)
+	verdict.addEvidence(h.endTime(), SourcePoll, text)
 }
 
 func figuresOf(partitions ...*partitionState) Progress {

@@ -11,7 +11,7 @@ import (
 type finding struct {
 	Verdict
 	late     []delay // for the timeline
-	keepsUp  bool    // for Fine: every partition was measured as current
+	keepsUp  bool    // for Fine: every partition with figures is current
 	isRemark bool    // it need not affect the group
 	isLocal  bool    // for Stalled: failing commits cannot explain it
 }

@@ -3,7 +3,6 @@ package explain
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/groupkit/groupkit/inspect/explain/internal/about"
 )
@@ -46,10 +45,7 @@ func describeHealthy(h *history, ordinary *finding, routine []*rebalance, depart
 		return
 	}
 	absent := slices.ContainsFunc(h.all, func(o Observation) bool { return o.Absent })
-	polled := time.Duration(0)
-	if n := len(h.polls); n > 0 {
-		polled = h.polls[n-1].At.Sub(h.polls[0].At)
-	}
+	polled := h.polledFor()
 	switch {
 	case len(h.polls) == 0 && absent:
 		verdict.Cause = Empty

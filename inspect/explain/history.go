@@ -124,6 +124,14 @@ func (obs *observations) endTime() time.Time {
 	return end
 }
 
+// polledFor returns the time from the first poll to the last.
+func (obs *observations) polledFor() time.Duration {
+	if len(obs.polls) == 0 {
+		return 0
+	}
+	return obs.polls[len(obs.polls)-1].At.Sub(obs.polls[0].At)
+}
+
 // history is the input of every detector: the observations, and the rebalances
 // and departures that they show.
 type history struct {

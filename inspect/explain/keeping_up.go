@@ -30,21 +30,45 @@ func (g groupPace) overallState() (pace.State, []*partitionState) {
 
 // addPace completes a [Fine] verdict. The group keeps up only if all its partitions are current.
 func addPace(h *history, verdict *finding) {
-	figures := groupFigures(h)
-	if figures != nil {
-		verdict.addEvidence(h.endTime(), SourcePoll, fmt.Sprintf("its lag is %d", figures.Lag))
+	if figures := groupFigures(h); figures != nil {
+		verdict.addEvidence(h.endTime(), SourcePoll, fmt.Sprintf("its lag is %s%d", figures.qualifier(), figures.Lag))
 	}
 	if waiting := h.pace.awaitingTurns(); len(waiting) > 0 {
-		describeTurns(verdict, waiting)
-	} else if figures != nil {
-		describePace(h, verdict, figures.Lag)
+		describeTurns(h, verdict, waiting)
+	} else if figures := knownFigures(h); figures != nil {
+		describePace(h, verdict, *figures)
 	}
 	if h.isProgressUnread() {
 		verdict.keepsUp = false
-		verdict.limitConfidence(Possible)
-		verdict.Says += " Its progress could not be fully checked."
-		verdict.recommend(adviceSeeUnknown)
+		addCaveat(verdict, "Its progress could not be fully checked.", adviseOnUnread(h))
 	}
+	if len(h.pace.quiet) > 0 {
+		caveat := fmt.Sprintf("It has no committed offset in %s.", abbreviateList(h.pace.quiet, ", "))
+		addCaveat(verdict, caveat, adviceCheckStartOffset)
+	}
+}
+
+// addCaveat qualifies a verdict for lack of data. The advice stays a single step, because [Diagnosis.Unknown]
+// lists every caveat.
+func addCaveat(verdict *finding, caveat, step string) {
+	verdict.limitConfidence(Possible)
+	verdict.Says += " " + caveat
+	if verdict.advisesNothing() {
+		verdict.recommend(step)
+	}
+}
+
+// adviseOnUnread returns the step that settles the first doubt about the group's progress.
+func adviseOnUnread(h *history) string {
+	for _, o := range h.checksWith(CheckInconclusive) {
+		if o.Check.Kind == CheckProgress && o.Check.Do != "" {
+			return o.Check.Do
+		}
+	}
+	if len(h.pace.leftovers) > 0 {
+		return fmt.Sprintf("Check whether the group stopped consuming %s on purpose.", partitionNames(h.pace.leftovers))
+	}
+	return adviceWatch
 }
 
 // addPaceDoubts adds any doubts about progress to another verdict that advises nothing, such as a deployment.
@@ -57,16 +81,17 @@ func addPaceDoubts(h *history, verdict *finding) {
 	}
 }
 
-// isProgressUnread reports whether a fault of progress could have gone unnoticed for lack of data.
+// isProgressUnread reports whether a fault of progress could have gone unnoticed for lack of data,
+// other than in a quiet partition.
 func (h *history) isProgressUnread() bool {
-	return h.pace.isLagUnknown || len(h.pace.leftovers) > 0 || h.isInconclusive(CheckProgress)
+	return len(h.pace.unread) > 0 || len(h.pace.leftovers) > 0 || h.isInconclusive(CheckProgress)
 }
 
 func (g groupPace) awaitingTurns() []*partitionState {
 	return slices.DeleteFunc(g.in(pace.CatchingUp), func(s *partitionState) bool { return !s.AwaitsTurn })
 }
 
-func describeTurns(verdict *finding, waiting []*partitionState) {
+func describeTurns(h *history, verdict *finding, waiting []*partitionState) {
 	verdict.limitConfidence(Possible) // a stuck partition looks the same until its owner has caught up
 	verdict.Says += fmt.Sprintf(" It is catching up: %s %s while the owner works off its backlog in other partitions.",
 		partitionNames(waiting), plural(len(waiting), "waits", "wait"))
@@ -74,25 +99,28 @@ func describeTurns(verdict *finding, waiting []*partitionState) {
 		verdict.addEvidence(s.seen.At, s.seen.Source, "records have waited for "+waitedIn(s.seen.Backlog, 1))
 	}
 	verdict.recommend(adviceCheckTurns)
+	if h.hasDefaultStall {
+		verdict.recommend(adviceLimitTurns)
+	}
 }
 
-func describePace(h *history, verdict *finding, lag int64) {
+func describePace(h *history, verdict *finding, figures Progress) {
 	state, partitions := h.pace.overallState()
 	if slices.ContainsFunc(partitions, (*partitionState).hasOldRecords) {
 		verdict.limitConfidence(Likely)
 	}
 	switch {
 	case state == pace.Unknown:
-		addDoubt(h, verdict, describeUnknownPace(h, partitions, lag), adviseObserving(h, partitions))
+		addDoubt(h, verdict, describeUnknownPace(h, partitions, figures), adviseObserving(h, partitions))
 	case state == pace.Delayed:
 		quoteStates(verdict, partitions)
-		doubt := fmt.Sprintf("But it is steadily delayed, perhaps on purpose: it has a backlog of %d offsets that was not seen to shrink.", lag)
+		doubt := fmt.Sprintf("But it is steadily delayed, perhaps on purpose: it has %s that was not seen to shrink.", figures.describeBacklog())
 		addDoubt(h, verdict, doubt, adviseOnDelay(h))
 	case slices.ContainsFunc(h.loads, isOverloaded): // other members may account for the shrinking
 		addDoubt(h, verdict, "Its lag is shrinking, but a member was recently overloaded.", adviseObserving(h, partitions))
 	case state == pace.CatchingUp:
 		quoteStates(verdict, partitions)
-		verdict.Says += fmt.Sprintf(" It is catching up on a backlog of %d offsets.", lag)
+		verdict.Says += fmt.Sprintf(" It is catching up on %s.", figures.describeBacklog())
 		if len(partitions) > 0 {
 			verdict.recommend(adviceCheckAgain)
 		}
@@ -117,7 +145,7 @@ func addDoubt(h *history, verdict *finding, doubt, remedy string) {
 	lagSpreadOf(h).addEvidence(verdict, h.endTime())
 }
 
-func describeUnknownPace(h *history, partitions []*partitionState, lag int64) string {
+func describeUnknownPace(h *history, partitions []*partitionState, figures Progress) string {
 	for _, s := range partitions {
 		if b := s.seen.Backlog; b.Waited >= h.limits.StallAfter {
 			return fmt.Sprintf("But records have waited for %s: either that is a stall, or the owner has just started, commits rarely or is busy with other partitions.", waitedIn(b, 1))
@@ -126,7 +154,7 @@ func describeUnknownPace(h *history, partitions []*partitionState, lag int64) st
 	if lagGrowth(h) >= pace.MinGrowth {
 		return fmt.Sprintf("But %s, and its commits do not show yet whether that lasts.", describeLagGrowth(h))
 	}
-	return fmt.Sprintf("But it has a backlog of %s that was not seen to shrink.", countNoun(int(lag), "offset"))
+	return fmt.Sprintf("But it has %s that was not seen to shrink.", figures.describeBacklog())
 }
 
 func adviseOnDelay(h *history) string {
@@ -148,6 +176,9 @@ func pollingNeeded(h *history, partitions []*partitionState) string {
 		if s.input.Gap == 0 { // the wait is a lower bound
 			needed = max(needed, minRepeats*s.input.Waited)
 		}
+	}
+	if h.isInconclusive(CheckHistory) { // a shorter run would only end with the advice to poll for this long
+		needed = max(needed, 2*time.Minute)
 	}
 	roundedUp := (needed + time.Minute - time.Second).Truncate(time.Minute)
 	return about.Duration(roundedUp)
@@ -186,6 +217,15 @@ func unknownPace(h *history) []string {
 		entries = append(entries, fmt.Sprintf("the group's progress in %s: %s (--for %s)", partitionNames(partitions), reason, pollingNeeded(h, partitions)))
 	}
 	return entries
+}
+
+// unknownQuiet returns the entry of [Diagnosis.Unknown] about quiet partitions, if any.
+func unknownQuiet(h *history) []string {
+	if len(h.pace.quiet) == 0 {
+		return nil
+	}
+	const reason = "there is neither a commit nor a new record, which is normal with auto.offset.reset=latest"
+	return []string{fmt.Sprintf("whether the members consume %s: %s", abbreviateList(h.pace.quiet, ", "), reason)}
 }
 
 // unknownLeftovers returns the entry of [Diagnosis.Unknown] about partitions that may be abandoned, if any.

@@ -267,7 +267,10 @@ func crashLoop(h *history, all []*departure) *finding {
 	if !slices.ContainsFunc(all, func(d *departure) bool { return d.kind != departureUnknown }) {
 		verdict.Sure = Likely
 		leaves = "goes away and comes back"
-		verdict.Do += " " + adviceObserveDeparture
+		verdict.Do += " " + adviceUnknownDeparture
+		if h.polledFor() < time.Minute {
+			verdict.Do += " " + adviceObserveDeparture
+		}
 	}
 	if slices.ContainsFunc(all, (*departure).isStaticRestart) {
 		verdict.Sure = Likely

@@ -2,6 +2,7 @@ package explain
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -29,7 +30,12 @@ type OffsetHistory struct {
 	// LagUnknown means that the lag could not be read, or that the partition has records but no
 	// committed offset. Otherwise a partition without a [Backlog] has no waiting records.
 	LagUnknown bool
+	// Quiet qualifies LagUnknown: the partition has no committed offset, and has received no record since it
+	// was first seen with an owner. That is normal for a consumer that starts at the latest offset.
+	Quiet bool
 }
+
+func (o *OffsetHistory) name() string { return fmt.Sprintf("%s-%d", o.Topic, o.Partition) }
 
 // TimedOffset is an offset at one time.
 type TimedOffset struct {
@@ -57,15 +63,19 @@ func (s *partitionState) isSampled() bool { return len(s.input.Ends) > 0 }
 
 // groupPace is the input of all verdicts on progress.
 type groupPace struct {
+	// partitions are those with a known lag, or with records that are known to wait.
 	partitions []*partitionState
 	// leftovers have records but no subscriber, and may or may not be abandoned.
 	leftovers []*partitionState
 	// total is the state of the sum of all partitions. It decides only if none of them is sampled.
 	total     pace.Result
 	isSampled bool
-	// isLagUnknown means that sums over the partitions would be too low.
-	isLagUnknown bool
+	// quiet and unread name the partitions whose lag is unknown, with and without [OffsetHistory.Quiet].
+	quiet, unread []string
 }
+
+// isLagUnknown reports whether sums over the partitions may be too low.
+func (g groupPace) isLagUnknown() bool { return len(g.quiet)+len(g.unread) > 0 }
 
 // in returns the partitions that are in a state and have waiting records.
 func (g groupPace) in(state pace.State) []*partitionState {
@@ -77,16 +87,20 @@ func (g groupPace) in(state pace.State) []*partitionState {
 // measureGroup gives a state to each partition that the group consumes, or has abandoned.
 func measureGroup(h *history) groupPace {
 	g := groupPace{partitions: partitionsOf(h), total: pace.Measure(totalOf(h.lags))}
-	g.isLagUnknown = slices.ContainsFunc(h.offsets, func(o Observation) bool { return o.Offsets.LagUnknown })
+	for _, o := range h.offsets {
+		switch {
+		case !o.Offsets.LagUnknown:
+		case o.Offsets.Quiet:
+			g.quiet = append(g.quiet, o.Offsets.name())
+		default:
+			g.unread = append(g.unread, o.Offsets.name())
+		}
+	}
 	setGaps(g.partitions)
 	for _, s := range g.partitions {
 		s.input.StallAfter = stallLimit(h, s)
 		s.Result = pace.Measure(s.input)
-		switch {
-		case s.seen.Backlog != nil:
-		case s.isLagUnknown:
-			s.Result = pace.Result{State: pace.Unknown}
-		default:
+		if s.seen.Backlog == nil {
 			s.State = pace.Current
 		}
 		if mayBeAbandoned(h, s) {
@@ -94,7 +108,9 @@ func measureGroup(h *history) groupPace {
 		}
 	}
 	g.partitions = slices.DeleteFunc(g.partitions, func(s *partitionState) bool {
-		return s.input.Unsubscribed && s.State != pace.Abandoned
+		isDropped := s.input.Unsubscribed && s.State != pace.Abandoned
+		hasNoFigures := s.isLagUnknown && s.seen.Backlog == nil
+		return isDropped || hasNoFigures
 	})
 	g.isSampled = slices.ContainsFunc(g.partitions, (*partitionState).isSampled)
 	measureTurns(h, g.partitions)

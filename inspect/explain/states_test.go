@@ -72,6 +72,7 @@ func stateCases() []progressCase {
 	leftover := groupWith(history, backlog)
 	cutShort := Observation{At: at(600), Source: SourcePoll, Check: &Check{Kind: CheckHistory, Result: CheckInconclusive, Text: "part of the history"}}
 	unread := Observation{At: at(600), Source: SourcePoll, Offsets: &OffsetHistory{Topic: "orders", Partition: 1, LagUnknown: true}}
+	quiet := Observation{At: at(600), Source: SourcePoll, Offsets: &OffsetHistory{Topic: "orders", Partition: 1, LagUnknown: true, Quiet: true}}
 	emptied := []Observation{logged(0, 1, member("a-1", 0)), logged(10, 2), polled(600, "Empty"), unread}
 
 	lastRecords := append(commits(0, 60, 5, 0, 1), waiting(func(b *Backlog) { b.Lag = 1 }), waiting(func(b *Backlog) { b.Partition, b.Lag = 1, 1 }))
@@ -89,7 +90,12 @@ func stateCases() []progressCase {
 		{"only other commits are visible", append(slices.Clone(hidden), otherCommit), stalled, Possible, "up to 2m"},
 		{"turns", takingTurns(), healthy, Possible, "catching up: orders-1 waits"},
 		{"the first owner has just started", started, healthy, Possible, "has just started"},
-		{"one lag is unknown", append(groupWith(consumption(5, 599, fullSpeed)), unread), healthy, Possible, adviceSeeUnknown},
+		{"one lag is unknown", append(groupWith(consumption(5, 599, fullSpeed)), unread), healthy, Possible, "the lag of orders-1 is unknown; as far as read: arriving 10/s"},
+		{"one lag is unknown, and another stands", append(groupWith(consumption(5, 560, fullSpeed)), unread), healthy, Possible, "a backlog of at least"},
+		{"one lag is unknown in a stalled group", append(groupWith(consumption(5, 500, fullSpeed)), unread), stalled, Likely, "lag at least"},
+		{"one partition is quiet", append(groupWith(consumption(5, 599, fullSpeed)), quiet), healthy, Possible, "the partitions with a committed offset keep up"},
+		{"all partitions are quiet", []Observation{polled(0, "Stable", member("a-1", 1)), polled(600, "Stable", member("a-1", 1)), quiet}, healthy, Possible, adviceCheckStartOffset},
+		{"turns can be limited", takingTurns(), healthy, Possible, "--stall-after"},
 		{"a topic was dropped long ago", leftover, healthy, Certain, doNothing},
 		{"a short history hides when", append(slices.Clone(leftover), cutShort), healthy, Possible, "stopped consuming orders-0"},
 		{"no members in a short history", []Observation{polled(600, "Empty"), cutShort}, []Cause{Empty}, Possible, "assign partitions themselves"},
@@ -132,7 +138,7 @@ func TestStatesQualifyAHarmlessVerdict(t *testing.T) {
 		logged(0, 1, a), logged(10, 2, member("a-1"), tool), logged(12, 3, a), polled(600, "Stable", a),
 		{At: at(600), Source: SourcePoll, Offsets: &OffsetHistory{Topic: "orders", LagUnknown: true}},
 	}, Limits{}).Verdicts[0]
-	if got.Cause != LiveReset || got.Sure != Certain || !strings.HasPrefix(got.Do, adviceSeeUnknown) {
+	if got.Cause != LiveReset || got.Sure != Certain || !strings.HasPrefix(got.Do, adviceWatch) {
 		t.Errorf("got %+v, want a certain %s, and first the advice to check again", got, LiveReset)
 	}
 }

@@ -125,8 +125,9 @@ type Diagnosis struct {
 	// State is empty and Members is nil.
 	State   string `json:"state"`
 	Members *int   `json:"members"`
-	// Progress has the group's rates, lag and age. It is nil if no lag was read, or if the lag of any
-	// partition is unknown.
+	// Progress has the group's rates, lag and age. It is nil if no lag was read, or if the lag of a
+	// partition is unknown, except as described at [Progress.AtLeast]. The evidence of the first verdict
+	// then has any figures that were read.
 	Progress *Progress `json:"progress,omitempty"`
 	// Verdicts are sorted, the most likely first. There is at least one.
 	Verdicts []Verdict `json:"verdicts"`

@@ -46,7 +46,9 @@ type thread struct {
 func (g *group) consume() {
 	var cursors []*cursor
 	for _, p := range g.partitions {
-		cursors = append(cursors, &cursor{partition: p})
+		if !g.skips(p) {
+			cursors = append(cursors, &cursor{partition: p})
+		}
 	}
 	var threads []*thread
 	var generation int32
@@ -121,7 +123,8 @@ func (g *group) rebalance(cursors []*cursor, next generation, at time.Duration) 
 // commit stores a cursor's position, which is never past a trailing marker.
 func (g *group) commit(c *cursor, at time.Duration) {
 	hasChanged := c.position != max(c.committedAt(at), 0)
-	if g.Condition != neverCommits && (hasChanged || g.CommitsUnchanged) {
+	canCommit := g.Condition != neverCommits && !g.hangsIn(c.partition)
+	if canCommit && (hasChanged || g.CommitsUnchanged) {
 		c.commits = append(c.commits, commit{at, c.position})
 	}
 }

@@ -2,6 +2,7 @@ package incidents
 
 import (
 	"math/rand/v2"
+	"slices"
 	"sort"
 	"time"
 
@@ -50,10 +51,7 @@ func newGroup(seed uint64) *group {
 	for _, topic := range topics {
 		for number := range int32(g.Partitions) {
 			p := &partition{topic: topic, number: number}
-			if !g.NewGroup {
-				p.commits = []commit{{at: -forever}}
-			}
-			g.produce(r, p)
+			g.fill(r, p)
 			g.partitions = append(g.partitions, p)
 		}
 	}
@@ -61,9 +59,27 @@ func newGroup(seed uint64) *group {
 	return g
 }
 
-// produce fills a partition by a Poisson process.
+// fill gives a partition its records, and the commit that the group starts from.
+func (g *group) fill(r *rand.Rand, p *partition) {
+	if g.isQuiet(p) || g.hangsIn(p) {
+		old := record{arrived: -forever, timestamp: -forever}
+		p.records = slices.Repeat([]record{old}, 1+r.IntN(1000))
+	}
+	if g.isQuiet(p) {
+		return
+	}
+	if !g.NewGroup {
+		p.commits = []commit{{at: -forever}}
+	}
+	g.produce(r, p)
+}
+
+// skips reports whether the consumer starts after the last record that a partition ever gets.
+func (g *group) skips(p *partition) bool { return g.isQuiet(p) && !g.hangsIn(p) }
+
+// produce adds records to a partition by a Poisson process.
 func (g *group) produce(r *rand.Rand, p *partition) {
-	p.records = make([]record, 0, int(1.1*g.Rate*g.end().Seconds()))
+	p.records = slices.Grow(p.records, int(1.1*g.Rate*g.end().Seconds()))
 	untilNext := r.ExpFloat64()
 	for at := time.Duration(0); at < g.end(); at += tick {
 		untilNext -= g.arrivalRate(at) * tick.Seconds()
@@ -92,6 +108,9 @@ func (g *group) hasLastingFault() bool {
 	return g.isFaulty() && lasted >= max(5*g.commitGap(), time.Minute)
 }
 
+// hasInvisibleFault reports whether Kafka shows the same as for a healthy consumer that starts at the latest offset.
+func (g *group) hasInvisibleFault() bool { return g.Condition == hangsAtStart && g.Quiet }
+
 // isCausedBy reports whether a cause names the group's fault.
 func (g *group) isCausedBy(cause explain.Cause) bool {
 	switch {
@@ -111,18 +130,21 @@ func (g *group) harm() (lasted, waited time.Duration) {
 	}
 	if g.Condition == neverCommits {
 		for _, p := range g.partitions {
-			if len(p.records) > 0 {
+			if len(p.records) > 0 && !g.skips(p) {
 				waited = max(waited, g.Asked-p.records[0].arrived)
 			}
 		}
 		return waited, waited
+	}
+	if g.Condition == hangsAtStart {
+		return g.Asked, g.Asked
 	}
 	topic := mainTopic
 	if g.Condition == abandoned {
 		topic = sideTopic
 	}
 	for _, p := range g.partitions {
-		if p.topic == topic {
+		if p.topic == topic && !g.skips(p) {
 			lasted = max(lasted, g.Asked-max(g.Onset, p.caughtUp))
 			waited = max(waited, p.waited)
 		}

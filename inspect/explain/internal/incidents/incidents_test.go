@@ -39,6 +39,9 @@ func TestExplainOnGeneratedIncidents(t *testing.T) {
 			if claim := g.falseClaim(answer); claim != "" {
 				t.Errorf("seed %d, view %q: got %s, want none: %s", seed, v, claim, describe(g, answer.Data))
 			}
+			if omission := g.omission(answer.Data, v); omission != "" {
+				t.Errorf("seed %d, view %q: got a diagnosis without %s: %s", seed, v, omission, describe(g, answer.Data))
+			}
 			if mistake := scores[v].add(g, answer.Data.Verdicts); mistake != "" && v == fullView {
 				t.Logf("seed %d: %s: %s", seed, mistake, describe(g, answer.Data))
 			}
@@ -79,6 +82,8 @@ func (s *score) add(g *group, verdicts []explain.Verdict) (mistake string) {
 			s.falseAlarms++
 			mistake = "false alarm"
 		}
+	case g.hasInvisibleFault():
+		kind = "invisible"
 	case g.hasLastingFault():
 		kind = "lasting"
 		s.lasting++

@@ -33,6 +33,8 @@ const (
 	crashLoop     condition = "crash loop"
 
 	neverCommits condition = "no commits" // from the start
+	// The consumer starts at the earliest offset of partitions with old records, and hangs on the first.
+	hangsAtStart condition = "hangs before its first commit"
 )
 
 // faults has the correct cause for each condition that is not healthy.
@@ -40,6 +42,7 @@ var faults = map[condition]explain.Cause{
 	slow: explain.FallingBehind, surge: explain.FallingBehind, stopped: explain.Stalled,
 	abandoned: explain.AbandonedTopic, churning: explain.LeavesRepeatedly,
 	badRecord: explain.Stalled, hungPartition: explain.Stalled, crashLoop: explain.Stalled, neverCommits: explain.Stalled,
+	hangsAtStart: explain.Stalled,
 }
 
 type traffic string
@@ -70,6 +73,9 @@ type scenario struct {
 	PollSize  int64 // max.poll.records
 	Manual    bool  // the consumers assign partitions themselves, and are no members
 	NewGroup  bool  // it starts without committed offsets
+	// Quiet gives the group partitions with old records, but neither new records nor a commit. Unless the
+	// condition is hangsAtStart, nothing waits there, because the consumer starts at the latest offset.
+	Quiet bool
 
 	CommitEvery      time.Duration
 	CommitCount      int64         // if set, a thread commits after this many records, on average every CommitEvery
@@ -94,7 +100,7 @@ type scenario struct {
 func newScenario(r *rand.Rand) scenario {
 	s := scenario{
 		Condition: oneOf(r, keepsUp, keepsUp, delayed, recovered, rewound, deployed, autoscaled, scheduled, backlogged,
-			slow, slow, surge, stopped, stopped, abandoned, churning, badRecord, hungPartition, crashLoop, neverCommits),
+			slow, slow, surge, stopped, stopped, abandoned, churning, badRecord, hungPartition, crashLoop, neverCommits, hangsAtStart),
 		For:              oneOf(r, defaultFor, defaultFor, defaultFor, defaultFor, 30*time.Second),
 		Members:          1 + r.IntN(3),
 		OneMember:        r.IntN(2) == 0,
@@ -129,6 +135,7 @@ func newScenario(r *rand.Rand) scenario {
 	s.Asked = s.Onset + time.Duration(r.Int64N(int64(8*time.Minute+10*s.CommitEvery)))
 	s.Overload = newOverload(r, s.For)
 	s.chooseClient(r)
+	s.chooseQuiet(r)
 	return s
 }
 
@@ -145,7 +152,7 @@ func (s *scenario) chooseClient(r *rand.Rand) {
 		s.CommitCount = s.recordsIn(s.CommitEvery)
 	}
 	switch s.Condition {
-	case neverCommits:
+	case neverCommits, hangsAtStart:
 		s.NewGroup = true
 	case backlogged:
 		s.NewGroup = r.IntN(2) == 0
@@ -155,6 +162,30 @@ func (s *scenario) chooseClient(r *rand.Rand) {
 	if s.Manual {
 		s.KIP848, s.DroppedTopic = false, false
 	}
+}
+
+func (s *scenario) chooseQuiet(r *rand.Rand) {
+	switch {
+	case s.Condition == hangsAtStart:
+		s.Quiet = r.IntN(3) > 0
+	case !s.CommitsUnchanged && s.Partitions > 1: // the Java client also commits its start position
+		s.Quiet = r.IntN(3) == 0
+	}
+}
+
+func (s *scenario) isQuiet(p *partition) bool {
+	if s.Condition == hangsAtStart {
+		return s.Quiet && s.hangsIn(p)
+	}
+	return s.Quiet && p.topic == mainTopic && int(p.number) == s.Partitions-1
+}
+
+func (s *scenario) hangsIn(p *partition) bool {
+	return s.Condition == hangsAtStart && p.topic == mainTopic && s.isAffected(p.number)
+}
+
+func (s *scenario) isAffected(partition int32) bool {
+	return !s.OneMember || int(partition)%s.Members == 0
 }
 
 // recordsIn returns how many records a thread receives in d on average, and at least one.
@@ -205,9 +236,10 @@ func (s *scenario) arrivalRate(at time.Duration) float64 {
 
 // capacity returns the records per second that the owner of a partition can handle at a time.
 func (s *scenario) capacity(partition int32, at time.Duration) float64 {
-	isAffected := !s.OneMember || int(partition)%s.Members == 0
 	switch {
-	case !isAffected:
+	case !s.isAffected(partition):
+	case s.Condition == hangsAtStart:
+		return 0
 	case s.Condition == recovered && at >= s.Onset-s.Delay && at < s.Onset:
 		return 0
 	case s.Condition == stopped && at >= s.Onset:
