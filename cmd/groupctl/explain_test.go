@@ -114,3 +114,22 @@ func TestExplainWritesHTML(t *testing.T) {
 		t.Errorf("got files %v and error %v, want 4 and no temporary file", left, err)
 	}
 }
+
+func TestExplainNamesAMissingACLOnce(t *testing.T) {
+	const acl = "on the topic __consumer_offsets"
+	for _, denied := range []kmsg.Key{kmsg.Metadata, kmsg.ListOffsets} {
+		kafkatest.InVirtualTime(t, func(t *testing.T) {
+			fake := newCluster(t)
+			fake.Fault(kfake.Fault{Keys: []kmsg.Key{denied}, Topic: "__consumer_offsets", Err: kerr.TopicAuthorizationFailed, Count: -1})
+			table := fake.run(t, "group", "explain", "workers")
+			text := strings.Join(strings.Fields(table.stdout+table.stderr), " ")
+			if strings.Count(text, acl) != 1 || strings.Contains(text, "see the warnings") {
+				t.Errorf("%s denied: got %+v, want one mention of the ACL", denied.Name(), table)
+			}
+			json := fake.run(t, "-o", "json", "group", "explain", "workers")
+			if strings.Count(json.stdout, acl) < 3 {
+				t.Errorf("%s denied: got %s, want the warning and each entry", denied.Name(), json.stdout)
+			}
+		})
+	}
+}

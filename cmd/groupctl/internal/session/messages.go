@@ -29,9 +29,12 @@ func (s *Session) Warn(text string) {
 func (s *Session) WarnBefore(warnings []inspect.Problem) {
 	s.printProblems("warning", warnings)
 	for _, p := range warnings {
-		s.warned[p.Message] = true
+		s.OmitWarning(p)
 	}
 }
+
+// OmitWarning keeps [Report] from printing a warning that the output has already covered.
+func (s *Session) OmitWarning(p inspect.Problem) { s.warned[p.Message] = true }
 
 // LogAction prints an audit line for a change to the cluster, with the time, the user and the host.
 func (s *Session) LogAction(action string) {

@@ -121,7 +121,13 @@ DESCRIBE_CONFIGS on the topics and on __consumer_offsets.`,
 			ExplainsFailure: func(d explain.Diagnosis) bool {
 				return len(d.Verdicts) > 0 && d.Verdicts[0].Cause == explain.BrokerFault
 			},
-			Table: diagnosisText,
+			Table: func(t *output.Table, d explain.Diagnosis) {
+				if i := slices.IndexFunc(seen.Warnings, isLogDenial); i >= 0 && !t.Wide() {
+					s.OmitWarning(seen.Warnings[i])
+					d.Unknown = mergeLogDenials(d.Unknown)
+				}
+				diagnosisText(t, d)
+			},
 		})
 		if html != "" && err == nil && s.HasResult() {
 			return writeReport(s, html, seen)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/output"
+	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/explain"
 )
 
@@ -46,6 +47,25 @@ func diagnosisText(t *output.Table, d explain.Diagnosis) {
 			t.Paragraph("not seen: ", "          ", short(u))
 		}
 	}
+}
+
+// logResource is how messages name the resource of the ACLs for a group's history.
+const logResource = "on the topic __consumer_offsets"
+
+func isLogDenial(p inspect.Problem) bool {
+	return p.Code == inspect.CodeNotAuthorized && strings.HasSuffix(p.Message, logResource)
+}
+
+// mergeLogDenials replaces the entries of [explain.Diagnosis.Unknown] that ask for READ on __consumer_offsets
+// with one. Every other ACL has only one entry.
+func mergeLogDenials(unknown []string) []string {
+	merged := []string{"the history: grant DESCRIBE and READ " + logResource}
+	for _, entry := range unknown {
+		if !strings.Contains(entry, "READ "+logResource) {
+			merged = append(merged, entry)
+		}
+	}
+	return merged
 }
 
 // quoted matches a quoted name in the text of a diagnosis.
