@@ -4,8 +4,6 @@ import (
 	"bufio"
 	"fmt"
 	"io"
-	"slices"
-	"strings"
 )
 
 // Section adds a separate table with the given headings, unless rows is empty.
@@ -23,9 +21,11 @@ func (t *Table) Section(rows [][]string, head ...string) {
 // Table prints rows in aligned columns. The first row is the heading. [WriteTable] creates one.
 type Table struct {
 	w    io.Writer
-	rows [][]string
+	rows grid
 	// optional maps the heading of a column to the value that makes it redundant.
 	optional map[string]string
+	// minor has the headings of the columns that a narrow terminal omits, the least important first.
+	minor []string
 	// wide disables omitting columns and truncating cells.
 	wide bool
 	// columns is the width of the terminal, or 0 if the output is not one.
@@ -58,25 +58,26 @@ func (t *Table) OmitIfAll(value string, headings ...string) {
 	}
 }
 
-func (t *Table) dropOptionalColumns() {
-	if len(t.rows) == 0 || len(t.optional) == 0 || t.wide {
-		return
+// OmitIfNarrow omits as many of the named columns as it takes to fit the terminal, the first ones by
+// preference. It applies until the next [Table.Gap], and has no effect on a wide table or a pipe.
+func (t *Table) OmitIfNarrow(headings ...string) { t.minor = headings }
+
+// shownRows returns the rows without the omitted columns.
+func (t *Table) shownRows() grid {
+	if len(t.rows) == 0 || t.wide {
+		return t.rows
 	}
-	head, rows := t.rows[0], t.rows[1:]
-	out := make([]bool, len(head))
-	for i, heading := range head {
-		value, optional := t.optional[heading]
-		out[i] = optional && !slices.ContainsFunc(rows, func(cells []string) bool { return i < len(cells) && cells[i] != value && cells[i] != "" })
-	}
-	for n, cells := range t.rows {
-		var kept []string
-		for i, cell := range cells {
-			if i >= len(out) || !out[i] {
-				kept = append(kept, cell)
-			}
+	var redundant []string
+	for heading, value := range t.optional {
+		if t.rows.hasOnly(value, heading) {
+			redundant = append(redundant, heading)
 		}
-		t.rows[n] = kept
 	}
+	rows := t.rows.without(redundant)
+	if t.columns == 0 {
+		return rows
+	}
+	return rows.fit(t.columns, t.minor)
 }
 
 // Gap ends the current table with a blank line. The following rows have their own columns.
@@ -85,66 +86,10 @@ func (t *Table) Gap() {
 	fmt.Fprintln(t.w)
 }
 
-const (
-	// columnGap is the minimum number of spaces between cells.
-	columnGap = 2
-	// overhang is how far a cell may exceed the median width of its column and still widen the
-	// column. A wider cell shifts only the rest of its own row.
-	overhang = 32
-	// pageWidth is the table width up to which all cells widen their column.
-	pageWidth = 120
-)
-
 func (t *Table) flush() {
-	t.dropOptionalColumns()
-	starts := t.columnStarts()
-	var line strings.Builder
-	for _, cells := range t.rows {
-		line.Reset()
-		at := 0
-		for i, cell := range cells {
-			if i > 0 {
-				padding := max(columnGap, starts[i]-at)
-				line.WriteString(strings.Repeat(" ", padding))
-				at += padding
-			}
-			line.WriteString(cell)
-			at += displayWidth(cell)
-		}
-		fmt.Fprintln(t.w, strings.TrimRight(line.String(), " "))
+	for line := range t.shownRows().lines() {
+		fmt.Fprintln(t.w, line)
 	}
-	t.rows, t.optional = nil, nil
-}
-
-// columnStarts returns the position of each column. The last cell of a row is not padded, so it does
-// not affect the widths.
-func (t *Table) columnStarts() []int {
-	var widths [][]int
-	for _, cells := range t.rows {
-		for i, cell := range cells[:max(len(cells)-1, 0)] {
-			if i == len(widths) {
-				widths = append(widths, nil)
-			}
-			widths[i] = append(widths[i], displayWidth(cell))
-		}
-	}
-	all := 0
-	for _, column := range widths {
-		all += slices.Max(column) + columnGap
-	}
-	starts := []int{0}
-	for i, column := range widths {
-		slices.Sort(column)
-		most, widest := column[len(column)/2]+overhang, 0
-		if all <= pageWidth {
-			most = pageWidth
-		}
-		for _, width := range column {
-			if width <= most {
-				widest = width
-			}
-		}
-		starts = append(starts, starts[i]+widest+columnGap)
-	}
-	return starts
+	t.rows = nil
+	t.optional, t.minor = nil, nil
 }

@@ -117,3 +117,31 @@ func TestJSONEscapesUnprintableCharacters(t *testing.T) {
 		t.Errorf("got error %v and %+q, want %+q", err, read.Data, name)
 	}
 }
+
+func TestNarrowTerminalOmitsMinorColumns(t *testing.T) {
+	const all = "GROUP TYPE ASSIGNOR LAG"
+	for _, test := range []struct {
+		columns int
+		wide    bool
+		want    string
+	}{
+		{0, false, all},
+		{40, false, all},
+		{39, false, "GROUP ASSIGNOR LAG"},
+		{30, false, "GROUP TYPE LAG"},
+		{19, false, "GROUP LAG"},
+		{19, true, all},
+		{10, false, all}, // every row wraps anyway
+	} {
+		var out strings.Builder
+		table := &Table{w: &out, columns: test.columns, wide: test.wide}
+		table.OmitIfNarrow("ABSENT", "TYPE", "ASSIGNOR")
+		table.Row(strings.Fields(all)...)
+		table.Row("orders", "classic", "cooperative-sticky", "120")
+		table.flush()
+		head, _, _ := strings.Cut(out.String(), "\n")
+		if got := strings.Join(strings.Fields(head), " "); got != test.want {
+			t.Errorf("%d columns, wide %t: got %s, want %s", test.columns, test.wide, got, test.want)
+		}
+	}
+}

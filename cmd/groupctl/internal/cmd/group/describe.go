@@ -40,8 +40,8 @@ TRANSACTIONS-COMMIT-TO names the second group of a group that uses transact.Run.
 has no members, and its lag means nothing.
 
 Tables shorten member ids and omit redundant values: a client id that is already the start of
-the member id, and a subscription that matches the assigned topics. -o wide and -o json show
-everything.
+the member id, and a subscription that matches the assigned topics. A narrow terminal also
+omits minor columns. -o wide and -o json show everything.
 
 Lag is the high watermark minus the committed offset. Records that retention has already
 deleted do not count. These columns appear only when they have a value:
@@ -71,6 +71,8 @@ A group with member.Config.AutoBalance also shows its measured load:
   REPORTED     with --partitions: age of the measurement; "stale" marks one older than a
                minute, and "inherited" a COST that the partition's previous owner measured
 
+` + failoverHelp + `
+
 ` + limitsHelp + `
 
 Needs DESCRIBE on each group and its topics. A precise AGE also needs READ on the topics, and
@@ -99,7 +101,7 @@ and READ on __consumer_offsets. A groupkit leader with Announce is shown without
 			Options: []inspect.Option{progress},
 			Inspect: func(ctx context.Context, in *inspect.Inspector) (inspect.Answer[[]inspect.Group], error) {
 				defer status.Clear()
-				answer, err := in.DescribeGroups(ctx, inspect.GroupDetails{Log: true, Lag: true, Age: true}, groups...)
+				answer, err := in.DescribeGroups(ctx, inspect.GroupDetails{Log: true, Lag: true, Age: true, AwaitFailover: awaitsFailover(s)}, groups...)
 				if err == nil {
 					limits.evaluate(&answer)
 				}
@@ -122,6 +124,7 @@ func groupTables(t *output.Table, groups []inspect.Group, partitions bool) {
 	}
 	t.OmitIfAll("0s", "AGE")
 	t.OmitIfAll(output.Unknown, "LOST-IN", "ASSIGNOR", "LEADER", "ELECTED", "BALLOT", "PAYLOAD")
+	t.OmitIfNarrow("TYPE", "SINCE", "ASSIGNOR", "GENERATION", "PAYLOAD", "MEMBERS", "LOST-IN", "BALLOT", "AGE")
 	head := []string{"GROUP", "TYPE", "STATE", "MEMBERS", "LAG", "AGE", "LOST-IN", "GENERATION", "SINCE", "ASSIGNOR", "COORDINATOR"}
 	if t.Wide() {
 		head = append(head, "OFFSETS-PARTITION")
@@ -191,6 +194,7 @@ func holdUpTable(t *output.Table, row func(string, ...string), groups []inspect.
 		for _, h := range g.HeldUpBy {
 			if first {
 				t.Gap()
+				t.OmitIfNarrow("OF", "EPOCH", "WAITING")
 				row("GROUP", "HELD-UP-BY", "EPOCH", "OF", "WAITING", "TO-GIVE-UP")
 				first = false
 			}
@@ -218,6 +222,7 @@ func transactionTable(t *output.Table, row func(string, ...string), groups []ins
 			if first {
 				t.Gap()
 				t.OmitIfAll(output.Unknown, "OPEN-FOR", "ABORTS-IN")
+				t.OmitIfNarrow("OPEN-FOR")
 				row("GROUP", "TOPIC", "PARTITION", "BLOCKED-AT", "OPEN-FOR", "ABORTS-IN", "BLOCKED-BY")
 				first = false
 			}
@@ -256,6 +261,7 @@ func topicLagTable(t *output.Table, row func(string, ...string), groups []inspec
 			if first {
 				t.Gap()
 				t.OmitIfAll("0", "UNCOMMITTED", "UNKNOWN", "LOST")
+				t.OmitIfNarrow("MOST", "PARTITIONS")
 				row("GROUP", "TOPIC", "PARTITIONS", "LAG", "MOST", "UNCOMMITTED", "UNKNOWN", "LOST")
 				first = false
 			}
@@ -287,6 +293,7 @@ func partitionLagTable(t *output.Table, row func(string, ...string), groups []in
 				t.OmitIfAll("0", "LOST")
 				t.OmitIfAll("0s", "AGE")
 				t.OmitIfAll(output.Unknown, "DUE-IN", "LOST-IN")
+				t.OmitIfNarrow("STABLE", "START", "END", "REPORTED", "COST", "RATE", "LOST-IN", "DUE-IN", "COMMITTED", "DEMAND", "AGE")
 				head := []string{"TOPIC", "PARTITION", "LAG", "COMMITTED", "START", "STABLE", "END", "AGE", "DUE-IN", "LOST-IN", "LOST"}
 				row("GROUP", slices.Concat(head, optional("RATE", "COST", "DEMAND", "REPORTED"), []string{"MEMBER"})...)
 				first = false

@@ -36,16 +36,18 @@ func electedName(e *inspect.Elected, who func(string) string) string {
 	return who(*e.Member)
 }
 
-// candidacyCells returns the COUNTS, ELECTED, CANDIDATE, PRIORITY and PAYLOAD cells of a member.
-func candidacyCells(t *output.Table, g inspect.Group, m inspect.Member) []string {
-	cells := []string{output.YesNo(m.Leader), output.Unknown, output.Unknown, output.Unknown, output.Unknown}
-	if g.Elected != nil {
-		cells[1] = output.YesNo(new(g.Elected.Member != nil && *g.Elected.Member == m.ID))
+// winnerCell says whether a member has won its group's election. result is nil if there is none.
+func winnerCell(result *inspect.Elected, m inspect.Member) string {
+	if result == nil {
+		return output.Unknown
 	}
-	if c := m.Candidacy; c != nil {
-		cells[2] = output.YesNo(&c.Candidate)
-		cells[3] = strconv.Itoa(int(c.Priority))
-		cells[4] = output.Payload(t, c.Payload)
+	isWinner := result.Member != nil && *result.Member == m.ID
+	return output.YesNo(&isWinner)
+}
+
+func candidacyCells(t *output.Table, c *inspect.Candidacy) (candidate, priority, payload string) {
+	if c == nil {
+		return output.Unknown, output.Unknown, output.Unknown
 	}
-	return cells
+	return output.YesNo(&c.Candidate), strconv.Itoa(int(c.Priority)), output.Payload(t, c.Payload)
 }

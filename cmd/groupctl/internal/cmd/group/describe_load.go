@@ -17,11 +17,10 @@ func reportsLoad(groups []inspect.Group) bool {
 	})
 }
 
-// memberLoadCells returns DEMAND, CAPACITY and UTILIZATION.
-func memberLoadCells(l *inspect.MemberLoad) []string {
+func memberLoadCells(l *inspect.MemberLoad) (demand, capacity, utilization string) {
 	isUnmeasured := l != nil && l.Demand == 0 && l.Unmeasured > 0 && l.Capacity == nil
 	if l == nil || isUnmeasured {
-		return []string{output.Unknown, output.Unknown, output.Unknown}
+		return output.Unknown, output.Unknown, output.Unknown
 	}
 	about, atLeast := "", ""
 	if l.Inherited > 0 {
@@ -30,11 +29,12 @@ func memberLoadCells(l *inspect.MemberLoad) []string {
 	if l.Unmeasured > 0 {
 		atLeast = "+"
 	}
-	cells := []string{about + decimal(l.Demand, 2) + atLeast, output.Unknown, output.Unknown}
-	if l.Capacity != nil {
-		cells[1], cells[2] = decimal(*l.Capacity, 0), about+decimal(100**l.Utilization, 0)+"%"+atLeast
+	demand = about + decimal(l.Demand, 2) + atLeast
+	if l.Capacity == nil {
+		return demand, output.Unknown, output.Unknown
 	}
-	return cells
+	utilization = about + decimal(100**l.Utilization, 0) + "%" + atLeast
+	return demand, decimal(*l.Capacity, 0), utilization
 }
 
 // partitionLoadCells returns RATE, COST, DEMAND and REPORTED.

@@ -17,6 +17,7 @@ func warmUpTable(t *output.Table, row func(string, ...string), groups []inspect.
 				if first {
 					t.Gap()
 					t.OmitIfAll("no", "READY")
+					t.OmitIfNarrow("SINCE", "FROM")
 					row("GROUP", "WARMING-UP", "FROM", "SINCE", "READY", "PARTITIONS")
 					first = false
 				}

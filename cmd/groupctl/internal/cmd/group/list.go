@@ -44,7 +44,11 @@ which uses transact.Run. Its lag means nothing.
 
 While a partition of __consumer_offsets has no leader, its groups cannot be listed. The command
 then shows the other groups, names the partition and exits with 5. This check needs DESCRIBE on
-that topic.
+that topic. A group whose coordinator changes during the listing can be missing silently.
+` + failoverHelp + `
+
+A narrow terminal omits minor columns. -o wide shows them all, and ends with each group's
+partition of __consumer_offsets (OFFSETS-PARTITION).
 
 ` + limitsHelp + `
 
@@ -87,7 +91,7 @@ AGE needs READ on those topics, and LOST-IN needs DESCRIBE_CONFIGS.`,
 		hasOffline := false // the list is then partial, even if it is empty
 		return limits.setExitCode(s, session.Run(command, s, session.Query[[]inspect.Group]{
 			Inspect: func(ctx context.Context, in *inspect.Inspector) (inspect.Answer[[]inspect.Group], error) {
-				answer, err := in.DescribeGroups(ctx, inspect.GroupDetails{Lag: lag, Age: lag, Topic: topic})
+				answer, err := in.DescribeGroups(ctx, inspect.GroupDetails{Lag: lag, Age: lag, Topic: topic, AwaitFailover: awaitsFailover(s)})
 				hasOffline = slices.ContainsFunc(answer.Errors, isOfflineOffsets)
 				answer.Data = slices.DeleteFunc(answer.Data, func(g inspect.Group) bool {
 					return !oneOf(g.Type, types) || !oneOf(g.State, states)
@@ -116,6 +120,12 @@ AGE needs READ on those topics, and LOST-IN needs DESCRIBE_CONFIGS.`,
 	return command
 }
 
+const failoverHelp = `With --timeout 1m, the command waits for the failover of a broker that has crashed or hangs.`
+
+// awaitsFailover reports whether the user has allowed extra time. The default is too short for a failover, so
+// waiting would only delay a partial answer.
+func awaitsFailover(s *session.Session) bool { return s.Timeout() > session.DefaultTimeout }
+
 // isOfflineOffsets reports whether p says that partitions of __consumer_offsets have no leader.
 func isOfflineOffsets(p inspect.Problem) bool {
 	return p.Code == inspect.CodeNoLeader && p.Target == "__consumer_offsets"
@@ -132,10 +142,14 @@ func oneOf(value *string, wanted []string) bool {
 func groupListTable(t *output.Table, groups []inspect.Group, lag bool) {
 	head := []string{"GROUP", "TYPE", "STATE", "MEMBERS", "ASSIGNOR", "PROTOCOL", "COORDINATOR", "TRANSACTIONS-OF"}
 	t.OmitIfAll(output.Unknown, "TRANSACTIONS-OF")
+	t.OmitIfNarrow("ASSIGNOR", "TYPE", "PROTOCOL", "LOST-IN", "MEMBERS", "TRANSACTIONS-OF", "AGE")
 	if lag {
 		head = slices.Insert(head, 4, "LAG", "AGE", "LOST-IN")
 		t.OmitIfAll("0s", "AGE")
 		t.OmitIfAll(output.Unknown, "LOST-IN")
+	}
+	if t.Wide() {
+		head = append(head, "OFFSETS-PARTITION")
 	}
 	usual := !slices.ContainsFunc(groups, func(g inspect.Group) bool { return !usualProtocol(g) })
 	row := func(cells []string) {
@@ -149,6 +163,9 @@ func groupListTable(t *output.Table, groups []inspect.Group, lag bool) {
 		cells := []string{output.Name(g.Group), output.OptionalName(g.Type), output.OptionalName(g.State), memberCount(g), output.OptionalName(g.Assignor), output.OptionalName(g.ProtocolType), output.Number(g.Coordinator), output.OptionalName(g.TransactOf)}
 		if lag {
 			cells = slices.Insert(cells, 4, groupLag(g), groupAge(g), groupLostIn(g))
+		}
+		if t.Wide() {
+			cells = append(cells, output.Number(g.OffsetsPartition))
 		}
 		row(cells)
 	}
