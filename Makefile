@@ -8,7 +8,7 @@ BIN := $(CURDIR)/.cache/bin
 PLUGINS := plugin/otel plugin/prom
 
 # Modules whose code is checked.
-MODULES := . examples/stateful integration integration/suite simulate bench tools $(PLUGINS)
+MODULES := . examples/outbox examples/stateful integration integration/suite simulate bench tools $(PLUGINS)
 
 # All targets, in the order of `make help`.
 EVERYDAY := help demo kafka test unit smoke lint
@@ -157,10 +157,10 @@ else
 	  scripts/mutate.sh $(MUTATED) && exit $$parts
 endif
 
-# kcat is the librdkafka member. If it cannot be installed, only the tests that need it fail.
+# kcat is the librdkafka member. If it or PostgreSQL cannot be installed, only the tests that need them fail.
 integration: ## the tests on a real Kafka that `make smoke` leaves out
-	-scripts/debian-packages.sh kcat=kcat
-	integration/engine.sh run -- integration/test.sh -timeout 60m -parallel 16 ./suite/features
+	-scripts/debian-packages.sh kcat=kcat pg_createcluster=postgresql
+	integration/engine.sh run -- integration/test.sh -timeout 60m -parallel 16 ./suite/features ./suite/stores
 
 full: ## all tests at full size, with older Kafka versions, ZooKeeper, other clients and browsers (up to 2 hours)
 	scripts/debian-packages.sh chromium=chromium kcat=kcat pg_createcluster=postgresql

@@ -19,6 +19,7 @@ updates:
   - package-ecosystem: gomod
     directories:
       - /bench
+      - /examples/outbox
       - /examples/stateful
       - /integration
       - /integration/suite

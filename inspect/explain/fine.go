@@ -74,7 +74,7 @@ func describeHealthy(h *history, ordinary *finding, routine []*rebalance, depart
 		summarize(h, f, verdict)
 	}
 	if verdict.Cause == Fine {
-		addRestarts(h, verdict)
+		citeRestarts(h, verdict)
 		addLosses(h, verdict)
 	}
 	if n := len(h.polls); verdict.Cause == Fine && n > 0 && !h.polls[n-1].Look.Settled() {

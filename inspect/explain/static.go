@@ -94,9 +94,9 @@ func outpacesDeployments(all []*departure) bool {
 	return needsExplanation && hasCrashLoopPace && slices.ContainsFunc(all, (*departure).isStaticRestart)
 }
 
-// addRestarts adds the restarts without a rebalance to the evidence of a [Fine] verdict. An instance
+// citeRestarts adds the restarts without a rebalance to the evidence of a [Fine] verdict. An instance
 // that restarts again may be at the start of a crash loop.
-func addRestarts(h *history, verdict *finding) {
+func citeRestarts(h *history, verdict *finding) {
 	latest := map[identity]time.Time{}
 	for _, d := range h.allDepartures {
 		r := d.rebalance
