@@ -2,6 +2,7 @@ package metrics_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -481,6 +482,18 @@ func TestInvalidGroupNameStopsRun(t *testing.T) {
 		err := metrics.New(newFake(t).NewClient(t), metrics.Options{Groups: []string{"\xff"}}).Run(t.Context())
 		if p, ok := err.(inspect.Problem); !ok || p.Code != inspect.CodeInvalidName {
 			t.Errorf("got error %v, want INVALID_NAME", err)
+		}
+	})
+}
+
+// A signal is such a cause; see signal.NotifyContext.
+func TestRunReturnsNilAfterACancellationWithACause(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancelCause(t.Context())
+		time.AfterFunc(time.Second, func() { cancel(errors.New("shutting down")) })
+		exporter := metrics.New(newFake(t).NewClient(t), metrics.Options{})
+		if err := exporter.Run(ctx); err != nil {
+			t.Errorf("got error %v, want nil", err)
 		}
 	})
 }
