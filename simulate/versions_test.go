@@ -15,7 +15,7 @@ import (
 	"testing"
 )
 
-// releasedCommits each have an archive in testdata/versions, because a checkout may lack the
+// releasedCommits are hashes or tags. Each has an archive in testdata/versions, because a checkout may lack the
 // history. It holds package member and the packages that it imports, without their tests. The latest
 // release comes last; the others are mixed in only by `make full`.
 var releasedCommits = []string{"153a1e2", "59eaf87", "b3276e33", "55ba338f", "be254bb6", "aacd1e87", "fc8c733c", "64e7f8d4"}
@@ -84,9 +84,12 @@ func TestMembersOfTwoVersionsShareAGroup(t *testing.T) {
 		if !slices.Contains(mixed, commit) {
 			continue // only the packages that a test imports are compiled
 		}
+		// A tag such as v1.2.0 cannot be part of an identifier.
+		identifier := strings.NewReplacer(".", "_", "-", "_").Replace(commit)
+		placeholders := strings.NewReplacer("COMMIT", commit, "RELEASE", identifier)
 		adapt := func(name string) {
-			adapter := name + commit + "_test.go"
-			added[filepath.Join(here, adapter)] = write(shared, adapter, strings.ReplaceAll(read("testdata/versions/"+name+"_test.go"), "COMMIT", commit))
+			adapter := name + identifier + "_test.go"
+			added[filepath.Join(here, adapter)] = write(shared, adapter, placeholders.Replace(read("testdata/versions/"+name+"_test.go")))
 		}
 		adapt("release")
 		if !slices.Contains(statelessCommits, commit) {

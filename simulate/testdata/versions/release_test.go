@@ -11,7 +11,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// This file is compiled once for each release, with its commit in the import paths and the name.
+// This file is compiled once for each release, with its commit or tag in the import paths and the name.
 func init() {
 	// lead is Host.leads for the types of the release.
 	lead := func(h *Host) func(context.Context, old.Term) error {

@@ -56,7 +56,7 @@ func init() {
 				if err != nil {
 					return nil, err
 				}
-				return handlerOfCOMMIT{handler}, nil
+				return handlerOfRELEASE{handler}, nil
 			})
 		}()
 		h.c.t.Cleanup(func() { h.closed(m.Close) })
@@ -69,14 +69,14 @@ func init() {
 	}
 }
 
-// A handlerOfCOMMIT translates the types and errors of the release.
-type handlerOfCOMMIT struct{ member.PartitionHandler }
+// A handlerOfRELEASE translates the types and errors of the release.
+type handlerOfRELEASE struct{ member.PartitionHandler }
 
-func (h handlerOfCOMMIT) Start(ctx context.Context, fence old.Fence) (int64, error) {
+func (h handlerOfRELEASE) Start(ctx context.Context, fence old.Fence) (int64, error) {
 	return h.PartitionHandler.Start(ctx, member.Fence(fence))
 }
 
-func (h handlerOfCOMMIT) Close(ctx context.Context, cause error) error {
+func (h handlerOfRELEASE) Close(ctx context.Context, cause error) error {
 	for theirs, ours := range map[error]error{old.ErrRevoked: member.ErrRevoked, old.ErrLost: member.ErrLost, old.ErrNotStarted: member.ErrNotStarted} {
 		if errors.Is(cause, theirs) {
 			cause = fmt.Errorf("%w: %w", ours, cause)

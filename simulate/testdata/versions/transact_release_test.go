@@ -12,7 +12,7 @@ import (
 )
 
 // This file is compiled once for each release that has package transact.
-func TestTogetherInTransactionsWithCOMMIT(t *testing.T) {
+func TestTogetherInTransactionsWithRELEASE(t *testing.T) {
 	alternateTransactVersions(t, func(ctx context.Context, opts []kgo.Opt, transform transact.Transform) error {
 		m, err := old.New(old.Config{Group: "g", Topics: []string{"in"}, Client: opts})
 		if err != nil {
