@@ -83,7 +83,7 @@ lint unit-root unit-large unit-others race simulate compare compare-releases com
 # Virtual time is cheapest on one CPU.
 UNIT := -cpu 1 $(TAGS) -timeout 20m
 
-unit: unit-root unit-others ## all tests that need no Kafka
+unit: unit-root unit-others ## the tests of all modules that need neither Kafka nor Java
 
 # Packages start in the order in which they are named, and member/scenarios takes longest.
 unit-root:
@@ -144,18 +144,25 @@ compare-releases: ## random programs with the current code and the latest releas
 fuzz: ## random tests and fuzz targets with new inputs, FUZZTIME=10s each; ONLY=regexp selects them by name, SEED= is the first seed, SEEDS= their number
 	FUZZTIME='$(FUZZTIME)' SEED='$(SEED)' SEEDS='$(SEEDS)' scripts/fuzz.sh
 
-# The components whose tests must kill 80% of their mutants, and the parts of consume whose tests must.
-MUTATED := $(addprefix ./member/internal/,classic commit lease session election retry handover warmup planner completion sink lifecycle)
-MUTATED_PARTS := queue.go offsets.go gate.go drain_status.go seek.go
+# The packages of member/internal whose tests must kill 80% of their mutants. For two, that applies only to some files.
+MUTATED := classic commit completion consume election fetch handover leadership lease lifecycle planner retry session sink warmup
+mutate-consume: FILES = queue.go offsets.go gate.go drain_status.go seek.go
+mutate-fetch: FILES = cursor.go
+.PHONY: $(MUTATED:%=mutate-%) list-mutated
 
 mutate: ## mutation testing of member's components; PKG=./member/internal/lease selects one, FILES=keeper.go its files, WORKERS= the mutants tested at a time
 ifdef PKG
 	FILES='$(FILES)' scripts/mutate.sh $(PKG)
 else
-	FILES='$(MUTATED_PARTS)' scripts/mutate.sh ./member/internal/consume; parts=$$?; \
-	  FILES=cursor.go scripts/mutate.sh ./member/internal/fetch || parts=1; \
-	  scripts/mutate.sh $(MUTATED) && exit $$parts
+	@$(MAKE) --no-print-directory --keep-going $(MUTATED:%=mutate-%)
 endif
+
+$(MUTATED:%=mutate-%): mutate-%:
+	FILES='$(FILES)' scripts/mutate.sh ./member/internal/$*
+
+# The nightly workflow has one job for each.
+list-mutated:
+	@echo $(MUTATED)
 
 # kcat is the librdkafka member. If it or PostgreSQL cannot be installed, only the tests that need them fail.
 integration: ## the tests on a real Kafka that `make smoke` leaves out

@@ -61,8 +61,40 @@ jobs:
       - uses: ./.github/actions/setup
       - run: make compat
 
+  components:
+    name: List the components to mutate
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - id: list
+        run: echo "names=$(make list-mutated | jq -cR 'split(" ")')" >>"$GITHUB_OUTPUT"
+
   mutate:
-    name: Mutation testing
+    name: Mutation testing (${{ matrix.component }})
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    needs: components
+    strategy:
+      fail-fast: false
+      matrix:
+        component: ${{ fromJSON(needs.components.outputs.names) }}
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - run: make "mutate-$COMPONENT"
+        env:
+          COMPONENT: ${{ matrix.component }}
+
+  fuzz:
+    name: Fuzzing, and parity with Kafka's assignors
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
@@ -70,7 +102,26 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: make mutate
+      - run: make fuzz
+      - run: make -C bench parity
+        if: ${{ !cancelled() }}
+
+  oldest-go:
+    name: Oldest Go that go.mod allows
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - id: go
+        run: sed -n 's/^go /version=/p' go.mod >>"$GITHUB_OUTPUT"
+      - uses: ./.github/actions/setup
+        with:
+          go-version: ${{ steps.go.outputs.version }}
+      - run: make --keep-going unit smoke
+        env:
+          GOTOOLCHAIN: local
 
   franz-go:
     name: Newest franz-go and Go
