@@ -29,7 +29,7 @@ func (w *randomRun) prepareConsumers() {
 	w.c.CheckCommits()
 	w.c.handling.allowed = w.conversions.overlap
 	w.c.ledger.allowed = w.conversions.rewind
-	w.c.owners.allowed = w.conversions.rewind
+	w.c.owners.allowed = w.conversions.bothOwn
 	if w.byKey {
 		w.c.CheckKeys()
 	}

@@ -18,8 +18,8 @@ import (
 // assigned, not what they own. The member finds out within its session, or loses the session. Until it has
 // drained them it may also start another record, as ByKey does, and so look like the new owner's successor.
 type conversions struct {
-	c       *Cluster
-	session time.Duration
+	c *Cluster
+	pace
 
 	mu      sync.Mutex
 	classic map[string]assignments // by host
@@ -111,25 +111,50 @@ func (v *conversions) settled(host string) {
 	v.classic[host] = times
 }
 
-// overlap returns how long a member may still handle a partition after its successor started.
-func (v *conversions) overlap(partition, who, successor string) time.Duration {
+// ownersWindow is how long after a conversion a partition can have two owners. The classic member has one session
+// to learn that it must rejoin, and its lease lasts at most another while it waits for the new assignment.
+func (v *conversions) ownersWindow() time.Duration { return 2 * v.session }
+
+// commitsWindow is how long after a conversion their commits can cross. The classic member's final commit may take
+// until twice the DrainTimeout after the revocation, and DrainTimeout is a quarter of the rebalance timeout.
+func (v *conversions) commitsWindow() time.Duration {
+	drain := v.rebalance / 4
+	return v.ownersWindow() + 2*drain
+}
+
+// mayShare reports whether a conversion within the window may have given who's partition to successor.
+func (v *conversions) mayShare(window time.Duration, partition, who, successor string) bool {
 	v.c.mu.Lock()
 	times := append(make([]time.Time, 1), v.c.converted...) // so that each has a predecessor
 	v.c.mu.Unlock()
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	// A later conversion does not end the overlap that an earlier one has caused.
-	for i := len(times) - 1; i > 0 && time.Since(times[i]) < 2*v.session; i-- {
+	for i := len(times) - 1; i > 0 && time.Since(times[i]) < window; i-- {
 		before := func(at time.Time) bool { return !at.IsZero() && at.Before(times[i]) }
 		wasClassic := before(v.classic[who].first) || before(v.classic[successor].last)
 		if wasClassic && v.wasRevokingLocked(partition, times[i-1], times[i]) {
-			return v.session + longestWork
+			return true
 		}
+	}
+	return false
+}
+
+// overlap returns how long a member may still handle a partition after its successor started.
+func (v *conversions) overlap(partition, who, successor string) time.Duration {
+	if v.mayShare(v.ownersWindow(), partition, who, successor) {
+		return v.session + longestWork
 	}
 	return 0
 }
 
+// bothOwn reports whether two members may own a partition at once, so that their tokens have no order.
+func (v *conversions) bothOwn(partition, who, other string) bool {
+	return v.overlap(partition, who, other) > 0 || v.overlap(partition, other, who) > 0
+}
+
 // rewind reports whether a member may commit below the offset of another: either may commit last.
 func (v *conversions) rewind(partition, who, other string) bool {
-	return v.overlap(partition, who, other) > 0 || v.overlap(partition, other, who) > 0
+	window := v.commitsWindow()
+	return v.mayShare(window, partition, who, other) || v.mayShare(window, partition, other, who)
 }
