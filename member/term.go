@@ -97,6 +97,9 @@ func leadFunc(lead func(context.Context, Term) error) leadership.LeadFunc {
 //     minutes by default).
 //   - The group was renamed, unless 'groupctl group reset --from-group' copied its
 //     offsets while it was stopped.
+//   - The group lost its offsets: its topics were deleted while it was stopped,
+//     its cluster was rebuilt, or it moved to another cluster without them.
+//   - The job moved to the group from an [Election], for example in a rollback.
 //
 // After tokens restart, such a store rejects the current leader's writes. Each
 // call of Lead should therefore claim its number from the store: in one

@@ -44,6 +44,7 @@ func TestLeaderManual(t *testing.T) {
 		"a blocked run fails":             blockReport,
 		"a failing candidate steps down":  stepDown,
 		"an operator evicts a bad leader": evictLeader,
+		"a static leader must be evicted": evictStaticLeader,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -137,6 +138,17 @@ func evictLeader(s *service) {
 	failing.mustRun(s.t)
 }
 
+func evictStaticLeader(s *service) {
+	groupctl := harness.BuildGroupctl(s.t, s.lab.kafka)
+	failing := s.startFailing(withClaim, "-instance", "a")
+	healthy := s.start(withClaim, "-instance", "b")
+	terminate(s.t, failing)
+	failing = s.startFailing(withClaim, "-instance", "a") // leads again
+	groupctl.Run(s.t, 0, nil, "group", "remove-member", s.group, "--instance", "a", "--execute")
+	s.awaitReport(healthy)
+	failing.mustRun(s.t)
+}
+
 var codeBlock = regexp.MustCompile("(?ms)^```\\w+\n(.*?)^```$")
 
 // manualSample returns the code block that contains a text, with the test's addresses and interval.
@@ -200,8 +212,8 @@ func (s *service) start(r release, flags ...string) *child {
 }
 
 // startFailing starts a leader that cannot find its tables.
-func (s *service) startFailing(r release) *child {
-	p := s.start(r, "-database", s.lab.postgres.url)
+func (s *service) startFailing(r release, flags ...string) *child {
+	p := s.start(r, append(flags, "-database", s.lab.postgres.url)...)
 	p.awaitOutput(s.t, "lead-failed")
 	return p
 }
