@@ -158,14 +158,16 @@ func failOver(o *outbox) {
 	survive(o, incident{fault: cutFromKafka, at: atProduce})
 }
 
-// surviveFaults inflicts each fault at each moment, and twice at a random time, in random order.
+// surviveFaults inflicts each fault at each moment, and at four random times, in random order.
 func surviveFaults(o *outbox) {
 	var incidents []incident
 	for _, f := range []fault{freeze, kill, cutFromKafka, cutFromAll} {
 		for _, at := range []moment{atProducerID, atClaim, atClaimCommit, atRead, atProduce, atEndTxn, atDelete} {
 			incidents = append(incidents, incident{fault: f, at: at})
 		}
-		incidents = append(incidents, incident{f, atProducerID, rand.N(30 * time.Millisecond)}, incident{f, atRead, rand.N(time.Second)})
+		for range 2 {
+			incidents = append(incidents, incident{f, atProducerID, rand.N(30 * time.Millisecond)}, incident{f, atRead, rand.N(time.Second)})
+		}
 	}
 	rand.Shuffle(len(incidents), func(i, j int) { incidents[i], incidents[j] = incidents[j], incidents[i] })
 	revealStatements(o)
