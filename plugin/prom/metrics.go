@@ -76,7 +76,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/member"
 )
@@ -96,7 +95,9 @@ type Metrics struct {
 	handled *prometheus.HistogramVec
 	records *prometheus.CounterVec
 	retries *prometheus.CounterVec
-	topics  sync.Map // the topics whose series exist
+	topics  sync.Map // a *topicSeries for each topic that has had a call
+
+	attempted context.Context // context.Background with the mark of a first attempt
 
 	leader, term, generation, owned, leaseLeft, state, health, ready, degraded, lag, queued, calls, paused, blocked *prometheus.Desc
 
@@ -164,6 +165,7 @@ func New(group string) *Metrics {
 		needed:          gauge("members_needed", "Members that the group needs, as estimated by its leader."),
 		limited:         gauge("scale_limited", "Whether this bottleneck keeps more members from helping.", "reason"),
 	}
+	m.attempted = context.WithValue(context.Background(), attemptedKey{m}, true)
 	m.beginAtZero()
 	return m
 }
@@ -223,42 +225,6 @@ func causesOf(causes []member.Cause) []string {
 		}
 	}
 	return found
-}
-
-// Monitor records a handler call; append it to member.Config.Monitors.
-func (m *Metrics) Monitor(ctx context.Context, records []*kgo.Record) (context.Context, func(member.HandlerCall)) {
-	topic := records[0].Topic
-	m.topicAtZero(topic)
-	if ctx.Value(attempted{m}) == nil {
-		m.observeWaits(topic, records)
-		ctx = context.WithValue(ctx, attempted{m}, true)
-	}
-	return ctx, func(call member.HandlerCall) {
-		m.handled.WithLabelValues(topic, string(call.Outcome)).Observe(call.Took.Seconds())
-		if call.Handled > 0 {
-			m.records.WithLabelValues(topic, string(member.OutcomeHandled)).Add(float64(call.Handled))
-		}
-		switch call.Outcome {
-		case member.OutcomeSkipped, member.OutcomeDeadLettered:
-			m.records.WithLabelValues(topic, string(call.Outcome)).Add(float64(call.Left))
-		case member.OutcomeRetried:
-			m.retries.WithLabelValues(topic).Add(float64(call.Left))
-		}
-	}
-}
-
-// attempted is the context key that marks retries: they get the context of the first attempt.
-type attempted struct{ by *Metrics }
-
-// observeWaits omits records without a timestamp, and retried or replayed records, which keep their
-// original timestamp.
-func (m *Metrics) observeWaits(topic string, records []*kgo.Record) {
-	waited, now := m.waited.WithLabelValues(topic), time.Now()
-	for _, r := range records {
-		if r.Partition >= 0 && r.Timestamp.UnixMilli() > 0 {
-			waited.Observe(max(0, now.Sub(r.Timestamp).Seconds()))
-		}
-	}
 }
 
 // Watch enables the health, lease, load, scale and per-partition gauges, which are

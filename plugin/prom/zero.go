@@ -35,9 +35,6 @@ func (m *Metrics) beginAtZero() {
 
 // topicAtZero creates the series of a topic before its first record is handled.
 func (m *Metrics) topicAtZero(topic string) {
-	if _, known := m.topics.LoadOrStore(topic, true); known {
-		return
-	}
 	for _, outcome := range outcomes {
 		m.records.WithLabelValues(topic, outcome)
 	}

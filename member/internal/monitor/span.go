@@ -71,6 +71,7 @@ type Span struct {
 
 	mu      sync.Mutex      // held by Handle
 	running *callstate.Call // nil while no handler runs
+	merged  merger          // for Handle
 
 	report
 	pending *Pending // nil unless the last call has deferred work
@@ -80,8 +81,9 @@ type Span struct {
 type report struct {
 	open   bool // its outcome is not reported yet
 	call   Call
-	first  int64 // offset of its first record
-	began  time.Time
+	first  int64         // offset of its first record
+	began  time.Duration // since epoch
+	epoch  time.Time     // time.Since reads one clock, and time.Now two
 	done   []Reporter
 	values context.Context // as the monitors returned it
 }
@@ -148,7 +150,7 @@ func (s *Span) begin(records []*kgo.Record) {
 	s.done = s.done[:0]
 	for _, monitor := range s.set.Funcs {
 		s.set.guard(func() {
-			values, done := monitor(given, callstate.Lend(context.Background(), records).Records())
+			values, done := monitor(given, lend(records))
 			if values != nil {
 				given = values
 				s.values = values
@@ -161,7 +163,10 @@ func (s *Span) begin(records []*kgo.Record) {
 	s.open = true
 	s.call = Call{Left: len(records), Attempt: attempt}
 	s.first = records[0].Offset
-	s.began = time.Now()
+	if s.epoch.IsZero() {
+		s.epoch = time.Now()
+	}
+	s.began = time.Since(s.epoch)
 }
 
 // Lend returns ctx with the monitors' values, and the records to use with it.
@@ -174,7 +179,7 @@ func (s *Span) Lend(ctx context.Context, records []*kgo.Record) (context.Context
 
 func (s *Span) returned(err error) {
 	if s != nil && s.open && s.call.Took == 0 {
-		s.call.Took = time.Since(s.began)
+		s.call.Took = time.Since(s.epoch) - s.began
 		s.call.Err = err
 	}
 }
@@ -187,7 +192,12 @@ func (s *Span) Handle(ctx context.Context, call *callstate.Call, record *kgo.Rec
 	s.during(call, func() {
 		records := []*kgo.Record{record}
 		s.begin(records)
-		if s.values != nil {
+		switch {
+		case s.values == nil:
+		case call.Style.MarksEachRecord(): // the record is a copy already, which no wrapper has
+			ctx = s.merged.of(ctx, s.values)
+			record.Context = ctx
+		default:
 			var loan callstate.Loan
 			ctx, loan = s.Lend(ctx, records)
 			record = &loan[0]

@@ -48,3 +48,59 @@ func TestEachCallIsEndedOnceWithItsOutcome(t *testing.T) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
+
+// handleEach returns a function that passes a record through a running call of member.Each.
+func handleEach(ctx context.Context, monitor Func, handle func(context.Context, *kgo.Record) error) func(*kgo.Record) {
+	span := (&Set{Funcs: []Func{monitor}}).NewSpan(true)
+	call := &callstate.Call{Style: callstate.Each}
+	span.Enter(ctx, call, nil)
+	return func(r *kgo.Record) { _ = span.Handle(ctx, call, r, handle) }
+}
+
+type offsetKey struct{}
+
+func TestEachAllocatesOnlyTheMonitorsCopy(t *testing.T) {
+	values := context.WithValue(t.Context(), offsetKey{}, 0)
+	monitor := func(context.Context, []*kgo.Record) (context.Context, Reporter) { return values, nil }
+	handle := handleEach(t.Context(), monitor, func(context.Context, *kgo.Record) error { return nil })
+	record := new(kgo.Record)
+	got := testing.AllocsPerRun(100, func() {
+		record.Context = nil
+		handle(record)
+	})
+	if got != 1 {
+		t.Errorf("got %v allocations per record, want 1", got)
+	}
+}
+
+func TestEachGivesEveryRecordItsOwnValuesAndCopy(t *testing.T) {
+	type incomparable struct {
+		context.Context
+		_ []int
+	}
+	var kept []*kgo.Record
+	monitor := func(ctx context.Context, records []*kgo.Record) (context.Context, Reporter) {
+		kept = append(kept, records[0])
+		records[0].Topic = "monitor"
+		ctx = context.WithValue(ctx, offsetKey{}, records[0].Offset)
+		if records[0].Offset >= 2 {
+			ctx = incomparable{Context: ctx}
+		}
+		return ctx, nil
+	}
+	handle := handleEach(t.Context(), monitor, func(ctx context.Context, r *kgo.Record) error {
+		if r.Topic != "t" || ctx.Value(offsetKey{}) != r.Offset || r.Context != ctx {
+			t.Errorf("got the record %+v and the value %v, want topic t, the handler's context and the offset", r, ctx.Value(offsetKey{}))
+		}
+		r.Offset = -1
+		return nil
+	})
+	for offset := range int64(4) {
+		handle(&kgo.Record{Topic: "t", Offset: offset})
+	}
+	for i, r := range kept {
+		if r.Offset != int64(i) {
+			t.Errorf("got offset %d in the monitor's copy, want %d", r.Offset, i)
+		}
+	}
+}
