@@ -1,0 +1,15 @@
+#!/usr/bin/env bash
+# Compares what the checkout and a release fetch: compare.sh RELEASE FIRST_SEED SEEDS
+set -euo pipefail
+cd "$(dirname "$0")/../../../.."
+package=member/internal/buffer/backlogs
+release=$PWD/.cache/backlogs/${1:?name a release in simulate/testdata/versions}
+
+rm -rf "$release"
+mkdir -p "$release/$package"
+tar -xzf "simulate/testdata/versions/$1.tar.gz" -C "$release"
+cp go.mod go.sum "$release"
+cp "$package"/*.go "$release/$package"
+go -C "$release" test -c -vet=off -tags synctests -o release.test "./$package"
+GOGC=400 go test -tags synctests -v -count 1 -cpu 1 -timeout 2h -run TestCompare "./$package" \
+  -release "$release/release.test" -seed "${2:-1}" -seeds "${3:-200}"

@@ -1,0 +1,137 @@
+package backlogs
+
+import (
+	"bytes"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os/exec"
+	"slices"
+	"strconv"
+	"testing"
+)
+
+var (
+	firstSeed = flag.Int("seed", 7, "the first seed")
+	seeds     = flag.Int("seeds", 200, "the number of seeds to compare")
+	release   = flag.String("release", "", "these tests, built with a release")
+)
+
+// A measure is worse if it exceeds the release's value times factor, plus slack.
+type measure struct {
+	name          string
+	of            func(result) float64
+	factor, slack float64
+}
+
+var measures = []measure{
+	{"bytes", func(r result) float64 { return r.Fetched }, 1.02, 0},
+	{"drain", func(r result) float64 { return r.Drain.Seconds() }, 1.05, 0},
+	{"quiet wait", func(r result) float64 { return r.QuietWait.Seconds() }, 1, 0.1},
+	{"buffered", func(r result) float64 { return r.Buffered }, 1.1, 0},
+	{"dials", func(r result) float64 { return float64(r.Dials) }, 1, 0},
+	{"fetches", func(r result) float64 { return float64(r.Fetches) }, 1, 0},
+	{"largest call", func(r result) float64 { return float64(r.LargestCall) }, 1, 0},
+	{"transactions", func(r result) float64 { return float64(r.Transactions) }, 1, 0},
+}
+
+func (m measure) sorted(results []result) []float64 {
+	var values []float64
+	for _, r := range results {
+		values = append(values, m.of(r))
+	}
+	slices.Sort(values)
+	return values
+}
+
+// A comparison has results of the release and of the checkout.
+type comparison struct{ before, after []result }
+
+func (c *comparison) add(before, after result) {
+	c.before = append(c.before, before)
+	c.after = append(c.after, after)
+}
+
+// worse describes the measures in which every run of a workload is worse than every run with the release.
+func (c *comparison) worse(w workload) (found []string) {
+	for _, m := range measures {
+		if m.name == "fetches" && !w.keepsUp() {
+			continue
+		}
+		before := slices.Max(m.sorted(c.before))
+		after := slices.Min(m.sorted(c.after))
+		if after > before*m.factor+m.slack {
+			found = append(found, fmt.Sprintf("%s %.4g → %.4g", m.name, before, after))
+		}
+	}
+	return found
+}
+
+func (c *comparison) print(class string) {
+	n := len(c.before)
+	if n == 0 {
+		return
+	}
+	fmt.Printf("\n%s (%d workloads):\n", class, n)
+	for _, m := range measures {
+		before, after := m.sorted(c.before), m.sorted(c.after)
+		fmt.Printf("  %-12s median %.4g → %.4g, worst %.4g → %.4g\n", m.name, before[n/2], after[n/2], before[n-1], after[n-1])
+	}
+}
+
+// TestCompare prints the workloads that cost more than with a release, and a summary. Like a benchmark, it fails
+// only if records are lost or reordered.
+func TestCompare(t *testing.T) {
+	if *release == "" {
+		t.Skip("compare.sh runs this test")
+	}
+	const mostRuns = 4 // a seed determines neither the jitter nor the order of goroutines
+	var keepingUp, wholeFetches, smallBatches, largeBatches comparison
+	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+		w := drawWorkload(seed)
+		var runs comparison
+		runs.add(drainWithRelease(t, seed), drain(t, w))
+		for len(runs.after) < mostRuns && runs.worse(w) != nil {
+			runs.add(drainWithRelease(t, seed), drain(t, w))
+		}
+		if worse := runs.worse(w); worse != nil {
+			fmt.Printf("seed %d: %q: %v\n", seed, worse, w)
+		}
+		class := &largeBatches
+		switch {
+		case w.keepsUp():
+			class = &keepingUp
+		case w.style.takesWholeFetches():
+			class = &wholeFetches
+		case w.batchFits():
+			class = &smallBatches
+		}
+		class.add(runs.before[0], runs.after[0])
+	}
+	smallBatches.print("A batch fits in a share")
+	largeBatches.print("A batch exceeds a share")
+	wholeFetches.print("Calls take whole fetches")
+	keepingUp.print("The member keeps up")
+}
+
+func drainWithRelease(t *testing.T, seed int) (r result) {
+	output, err := exec.CommandContext(t.Context(), *release, "-test.run=TestSeed", "-test.v", "-test.cpu=1", "-seed", strconv.Itoa(seed)).CombinedOutput()
+	if err == nil {
+		_, line, _ := bytes.Cut(output, []byte("RESULT "))
+		err = json.NewDecoder(bytes.NewReader(line)).Decode(&r)
+	}
+	if err != nil {
+		t.Fatalf("seed %d with the release: %v\n%s", seed, err, output)
+	}
+	return r
+}
+
+// TestSeed drains one workload, and logs the result.
+func TestSeed(t *testing.T) {
+	w := drawWorkload(*firstSeed)
+	text, err := json.Marshal(drain(t, w))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Logf("%v\nRESULT %s", w, text)
+}

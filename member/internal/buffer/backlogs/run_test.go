@@ -1,0 +1,237 @@
+package backlogs
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/testutil/greynet"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/member"
+	"github.com/groupkit/groupkit/member/transact"
+)
+
+// A result is what it cost to drain a workload.
+type result struct {
+	Fetched      float64       // bytes, per byte of the busy partitions
+	Decoded      float64       // likewise for records; the difference is batches that the broker cut off
+	Drain        time.Duration // from the first write, including the member's start
+	QuietWait    time.Duration // the longest
+	Buffered     float64       // the most decoded records in kgo and the queues, in buffers
+	Fetches      int
+	Dials        int
+	LargestCall  int
+	Transactions int
+}
+
+// A run is the handler and the kgo hook of one member.
+type run struct {
+	workload
+	t           *testing.T
+	logs        []log
+	recordTimes []time.Duration
+	member      *member.Member
+	created     chan struct{} // closed when member is set
+	drained     chan struct{}
+	unpolled    atomic.Bool // a response has arrived since the last poll
+
+	mu            sync.Mutex
+	result        result
+	left          int64   // records of the busy partitions
+	next          []int64 // offset, by partition
+	read, decoded int
+	held          int // records in kgo and the queues, with the last response
+}
+
+func drain(t *testing.T, w workload) (res result) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		logs, decompressor := newLogs(w)
+		cluster, link := serve(t, w, logs)
+		r := &run{workload: w, t: t, logs: logs, created: make(chan struct{}), drained: make(chan struct{}), next: make([]int64, len(logs))}
+		stored := 0
+		for p, l := range logs[:w.busy] {
+			r.recordTimes = append(r.recordTimes, w.recordTime(int32(p)))
+			r.left += l.end()
+			for _, e := range l {
+				stored += len(e.batch)
+			}
+		}
+		records := float64(r.left)
+		r.start(cluster.Client(kgo.Dialer(link.Dial), kgo.WithDecompressor(decompressor), kgo.WithHooks(r), kgo.FetchIsolationLevel(kgo.ReadCommitted())))
+		select {
+		case <-r.drained:
+		case <-time.After(time.Hour):
+			t.Fatalf("%v: records are left after an hour, want none", w)
+		}
+
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		counts := link.Counts()
+		res = r.result
+		res.Fetched = float64(r.read) / float64(stored)
+		res.Decoded = float64(r.decoded) / records
+		res.Drain = time.Since(logs[0][0].written)
+		res.Fetches = counts.Requests[kmsg.Fetch]
+		res.Dials = counts.Dials
+		res.Transactions = counts.Requests[kmsg.EndTxn]
+	})
+	return res
+}
+
+func serve(t *testing.T, w workload, logs []log) (*kafkatest.Cluster, *greynet.Link) {
+	t.Cleanup(func() { time.Sleep(time.Minute) }) // for the fetches that brokers still hold
+	cluster := kafkatest.NewCluster(t, kfake.NumBrokers(w.brokers), kfake.SeedTopics(int32(len(logs)), "in"), kfake.SeedTopics(1, "out"))
+	for p := range logs {
+		if err := cluster.MoveTopicPartition("in", int32(p), int32(p%w.brokers)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	link := greynet.New(func(ctx context.Context, c *greynet.Conn) (greynet.Broker, error) {
+		conn, err := cluster.Dial(ctx, "tcp", c.Address)
+		return &broker{fake: conn, logs: logs}, err
+	})
+	t.Cleanup(link.Close)
+	link.SetLatency(w.roundTrip, w.roundTrip/20)
+	return cluster, link
+}
+
+func (r *run) start(client []kgo.Opt) {
+	cfg := member.Config{Group: "g", Topics: []string{"in"}, Client: client, BufferBytes: int64(r.bufferBytes)}
+	cfg.Logger = slog.New(slog.DiscardHandler)
+	switch r.style {
+	case byKey:
+		cfg.Order = member.ByKey
+		cfg.Concurrency = 10_000 // more than the hung partition can take
+	case maxBatch:
+		cfg.MaxBatch = r.maxBatch
+	}
+	var err error
+	r.member, err = member.New(cfg)
+	close(r.created)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	var running sync.WaitGroup
+	r.t.Cleanup(running.Wait)
+	running.Go(func() {
+		err := r.consume(r.t.Context())
+		if r.t.Context().Err() == nil {
+			r.t.Errorf("%v: the member stopped with %v, want it to run", r.workload, err)
+		}
+	})
+}
+
+func (r *run) consume(ctx context.Context) error {
+	switch r.style {
+	case each, byKey:
+		return r.member.RunUntil(ctx, member.Each(r.handleOne))
+	case sink:
+		return r.member.RunUntil(ctx, member.Sink(member.SinkConfig{MaxRecords: r.maxBatch}, r.Handle))
+	case stateful:
+		return r.member.RunPartitions(ctx, func(context.Context, member.Partition) (member.PartitionHandler, error) { return r, nil })
+	case transacted:
+		return transact.Run(ctx, r.member, func(ctx context.Context, record *kgo.Record) ([]*kgo.Record, error) {
+			return []*kgo.Record{{Topic: "out"}}, r.handleOne(ctx, record)
+		})
+	}
+	return r.member.RunUntil(ctx, r.Handle)
+}
+
+func (r *run) Start(context.Context, member.FencingToken) (int64, error) {
+	return member.Committed, nil
+}
+
+func (r *run) Close(context.Context, error) error { return nil }
+
+func (r *run) handleOne(ctx context.Context, record *kgo.Record) error {
+	return r.Handle(ctx, []*kgo.Record{record})
+}
+
+func (r *run) Handle(_ context.Context, records []*kgo.Record) error {
+	if r.isHung(records[0].Partition) {
+		<-r.t.Context().Done()
+		return nil
+	}
+	time.Sleep(r.callTime(records[0].Partition))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.result.LargestCall = max(r.result.LargestCall, len(records))
+	for _, record := range records {
+		r.finishLocked(record.Partition, record.Offset)
+	}
+	return nil
+}
+
+// callTime does not depend on the number of records, so smaller calls make a handler slower.
+func (r *run) callTime(partition int32) time.Duration {
+	if r.style == sink {
+		return r.perBuffer * time.Duration(r.maxBatch) / time.Duration(r.recordsPerBuffer())
+	}
+	if r.isQuiet(partition) {
+		return 0
+	}
+	usualRecords := 1
+	fetched := min(MiB, r.bufferBytes/r.busy) / r.recordBytes
+	switch r.style {
+	case byKey:
+		usualRecords = 8 * r.recordsPerBatch() // the keys, which run concurrently
+	case maxBatch:
+		usualRecords = min(r.maxBatch, fetched)
+	case batch, stateful:
+		usualRecords = fetched
+	}
+	return time.Duration(min(usualRecords, fetched)) * r.recordTimes[partition]
+}
+
+func (r *run) finishLocked(partition int32, offset int64) {
+	if r.style != byKey && offset != r.next[partition] {
+		r.t.Errorf("%v: partition %d got offset %d, want %d", r.workload, partition, offset, r.next[partition])
+	}
+	r.next[partition] = offset + 1
+	if r.isQuiet(partition) {
+		r.result.QuietWait = max(r.result.QuietWait, time.Since(r.logs[partition][offset].written))
+		return
+	}
+	r.left--
+	if r.left == 0 {
+		close(r.drained)
+	}
+}
+
+func (r *run) OnBrokerRead(_ kgo.BrokerMetadata, key int16, bytes int, _, _ time.Duration, _ error) {
+	if kmsg.Key(key) != kmsg.Fetch {
+		return
+	}
+	<-r.created
+	queued := 0
+	for _, p := range r.member.Partitions() {
+		queued += p.Queued
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.read += bytes
+	r.held = queued + int(r.member.Client().BufferedFetchRecords())
+}
+
+func (r *run) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, _ int32, m kgo.FetchBatchMetrics) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.unpolled.Store(true)
+	r.decoded += m.NumRecords
+	r.held += m.NumRecords
+	r.result.Buffered = max(r.result.Buffered, float64(r.held)/float64(r.recordsPerBuffer()))
+}
+
+// OnFetchRecordUnbuffered lets kgo send its next fetch before a poll returns, as it does with an idle processor.
+func (r *run) OnFetchRecordUnbuffered(_ *kgo.Record, polled bool) {
+	if polled && r.unpolled.Swap(false) {
+		time.Sleep(time.Nanosecond)
+	}
+}

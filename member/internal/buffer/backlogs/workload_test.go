@@ -1,0 +1,143 @@
+package backlogs
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"time"
+)
+
+const (
+	KiB = 1 << 10
+	MiB = 1 << 20
+
+	recordOverhead = 200 // see member.Config.BufferBytes
+	mostRecords    = 40_000
+)
+
+// A style is a kind of handler.
+type style string
+
+const (
+	each       style = "Each"
+	byKey      style = "ByKey"
+	sink       style = "Sink"
+	maxBatch   style = "MaxBatch"
+	batch      style = "batch"
+	stateful   style = "RunPartitions"
+	transacted style = "transact"
+)
+
+// takesWholeFetches reports whether only the size of a fetch limits that of a call.
+func (s style) takesWholeFetches() bool { return s == batch || s == stateful || s == transacted }
+
+// An arrival says when the records are written.
+type arrival string
+
+const (
+	atStart arrival = "at the start"
+	inBurst arrival = "in a burst" // while the member is idle
+	live    arrival = "live"       // at a third of the handlers' speed
+)
+
+// A workload is a topic and the member that drains it. The busy partitions come first, then the hung and the quiet one.
+type workload struct {
+	brokers     int
+	roundTrip   time.Duration
+	bufferBytes int
+	buffers     int // in the backlog
+	arrival     arrival
+
+	busy        int
+	skew        float64 // the busy partition i has a backlog in proportion to (i+1)^-skew
+	hung, quiet bool
+
+	recordBytes int
+	batchBytes  int // at most, before compression
+	ratio       int // of compression
+
+	style     style
+	maxBatch  int           // for the styles maxBatch and sink
+	perBuffer time.Duration // that all handlers together take; 0 if they are free
+	spread    float64       // how many times slower the slowest partition's handler is than the fastest
+}
+
+func pick[T any](r *rand.Rand, values ...T) T { return values[r.IntN(len(values))] }
+
+func drawWorkload(seed int) workload {
+	const ms = time.Millisecond
+	r := rand.New(rand.NewPCG(uint64(seed), 0))
+	w := workload{
+		brokers:     pick(r, 1, 3, 3, 6),
+		roundTrip:   pick(r, ms, 2*ms, 10*ms, 40*ms),
+		bufferBytes: pick(r, 8, 8, 16, 32, 64) * MiB,
+		buffers:     10 + r.IntN(11),
+		arrival:     pick(r, atStart, atStart, atStart, atStart, inBurst, live),
+		busy:        pick(r, 1, 3, 6, 12, 24, 48, 100),
+		skew:        pick(r, 0, 0, 0.5, 1.5),
+		hung:        r.IntN(4) == 0,
+		quiet:       r.IntN(2) == 0,
+		recordBytes: pick(r, 2, 8, 32) * KiB,
+		batchBytes:  pick(r, 16, 16, 64, 64, 256, 1000) * KiB,
+		ratio:       pick(r, 1, 2, 4, 8, 8, 16),
+		style:       pick(r, each, each, each, each, byKey, sink, sink, maxBatch, batch, stateful, transacted),
+		maxBatch:    pick(r, 10, 100, 1000),
+		perBuffer:   pick(r, 0, 100*ms, 300*ms, 1000*ms, 3000*ms, 10_000*ms),
+		spread:      pick(r, 1, 1.2, 4),
+	}
+	// These limits keep a run short.
+	w.bufferBytes = min(w.bufferBytes, w.ratio*8*MiB)
+	if w.arrival == live {
+		w.buffers = 2
+	}
+	w.recordBytes = max(w.recordBytes, w.buffers*w.bufferBytes/mostRecords)
+	w.batchBytes = max(w.batchBytes, w.recordBytes)
+	w.hung = w.hung && w.style != sink // which has one write for all partitions
+	return w
+}
+
+func (w workload) String() string {
+	return fmt.Sprintf("%s/%d %v ×%v, %d×%d MiB %s, %d partitions (skew %v, hung %t, quiet %t), %d brokers at %v, %d KiB in %d KiB ÷%d",
+		w.style, w.maxBatch, w.perBuffer, w.spread, w.buffers, w.bufferBytes/MiB, w.arrival, w.busy, w.skew, w.hung, w.quiet,
+		w.brokers, w.roundTrip, w.recordBytes/KiB, w.batchBytes/KiB, w.ratio)
+}
+
+func (w workload) partitions() int {
+	n := w.busy
+	if w.hung {
+		n++
+	}
+	if w.quiet {
+		n++
+	}
+	return n
+}
+
+func (w workload) isHung(partition int32) bool { return w.hung && int(partition) == w.busy }
+
+func (w workload) isQuiet(partition int32) bool { return w.quiet && int(partition) == w.partitions()-1 }
+
+func (w workload) recordsPerBuffer() int { return w.bufferBytes / (w.recordBytes + recordOverhead) }
+
+func (w workload) recordsPerBatch() int { return w.batchBytes / w.recordBytes }
+
+// batchFits reports whether a decoded producer batch fits in a partition's share.
+func (w workload) batchFits() bool { return w.recordsPerBatch() <= w.recordsPerBuffer()/w.partitions() }
+
+func (w workload) keepsUp() bool { return w.arrival == live || w.perBuffer == 0 }
+
+// portion returns a partition's part of the backlog.
+func (w workload) portion(partition int32) float64 {
+	var sum float64
+	for i := range w.busy {
+		sum += math.Pow(float64(i+1), -w.skew)
+	}
+	return math.Pow(float64(partition+1), -w.skew) / sum
+}
+
+// recordTime returns how long one of a partition's records takes, if each partition has a goroutine.
+func (w workload) recordTime(partition int32) time.Duration {
+	slowest := float64(w.perBuffer) / float64(w.recordsPerBuffer()) / w.portion(0)
+	_, rank := math.Modf(float64(partition) * math.Phi)
+	return time.Duration(slowest / math.Pow(w.spread, rank))
+}
