@@ -274,3 +274,25 @@ func produce(t *testing.T, cluster *kafkatest.Cluster, records int) {
 		}
 	}
 }
+
+// Relied on by fetch.pollAllButLast.
+func TestKgoFetchesAgainOnlyAfterTheLastRecordIsPolled(t *testing.T) {
+	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
+		produce(t, cluster, 3)
+		link := cluster.NewLink(t)
+		client := groupClient(t, cluster, kgo.Dialer(link.Dial))
+		client.PollRecords(t.Context(), 2)
+		time.Sleep(time.Second)
+		if got := client.BufferedFetchRecords(); got != 1 {
+			t.Fatalf("got %d buffered records, want 1", got)
+		}
+		partition := map[string][]int32{"t": {0}}
+		client.PauseFetchPartitions(partition)
+		polled := pollFor(t, client, time.Second).NumRecords()
+		if fetches := link.Counts().Requests[kmsg.Fetch]; polled != 0 || fetches != 1 {
+			t.Errorf("got %d records after the pause and %d fetches, want 0 and 1", polled, fetches)
+		}
+		client.ResumeFetchPartitions(partition)
+		wantFirstOffset(t, client, 2)
+	})
+}

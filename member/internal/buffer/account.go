@@ -1,12 +1,17 @@
 package buffer
 
-import "github.com/groupkit/groupkit/member/internal/xsync"
+import (
+	"time"
+
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
 
 // An Account counts the memory of one partition's records. It must not be copied after Allocate.
 type Account struct {
 	buffer  *Buffer
 	bytes   int64 // of unhandled records
 	pending int64 // of records that are handled, but not finished
+	gauge   gauge
 }
 
 // NewAccount returns an empty account.
@@ -24,7 +29,15 @@ func (a *Account) MayCollect() bool {
 }
 
 // IsFull reports whether fetching has to pause. blocked means that the records wait for the user.
-func (a *Account) IsFull(blocked bool) bool { return a.bytes > a.buffer.limit(blocked) }
+func (a *Account) IsFull(blocked bool) bool {
+	b := a.buffer
+	limit := b.limit(blocked)
+	isPaced := !blocked && b.demand.followed.Load() && b.outrunsResume(a.gauge.speed())
+	if isPaced && !b.isNearTrimming() { // polls wait for it, unless another partition needs records
+		limit *= 2
+	}
+	return a.bytes > limit
+}
 
 // MayResume reports whether a paused partition can be fetched again. lastBatch means that it has one
 // allocation left.
@@ -33,7 +46,7 @@ func (a *Account) MayResume(blocked, lastBatch bool) bool {
 	limit := b.limit(blocked)
 	// Memory is freed a batch at a time, so the last batch may exceed half the limit until the
 	// handler is idle. Close to trimming, an earlier fetch would only be dropped.
-	lastBatchFits := a.bytes <= limit && lastBatch && b.queued.Load() <= b.size+b.size/4
+	lastBatchFits := a.bytes <= limit && lastBatch && !b.isNearTrimming()
 	return a.bytes <= limit/2 || lastBatchFits
 }
 
@@ -43,6 +56,50 @@ func (a *Account) HasTooMuchPending() bool {
 	b := a.buffer
 	limit := b.pendingLimit.Load()
 	return b.pending.Load() > limit && a.pending > limit/b.partitions.Load()
+}
+
+// NoteArrival is called before Allocate.
+func (a *Account) NoteArrival(arrival Arrival) {
+	now := time.Now()
+	a.gauge.advance(now, a.bytes+a.pending > 0)
+	a.gauge.arrive(now, arrival)
+	if arrival.Backlog > 0 {
+		a.buffer.demand.flowing.Store(true)
+	}
+}
+
+// NotePause is called when fetching pauses.
+func (a *Account) NotePause() { a.gauge.paused = true }
+
+// EndBacklog withdraws the partition's demand until its next arrival.
+func (a *Account) EndBacklog() {
+	a.gauge.last = Arrival{}
+	a.reportDemand()
+}
+
+func (a *Account) supply() supply {
+	switch last := a.gauge.last; {
+	case last.Backlog == 0:
+		return caughtUp
+	case a.bytes <= max(a.buffer.limit(false)/2, 2*last.Call):
+		return low
+	}
+	return stocked
+}
+
+// reportDemand updates the buffer's demand after a change of the queue or the gauge.
+func (a *Account) reportDemand() {
+	g, demand := &a.gauge, &a.buffer.demand
+	if supply := a.supply(); supply != g.supply {
+		demand.partitions[supply].Add(1)
+		demand.partitions[g.supply].Add(-1)
+		g.supply = supply
+		g.waitingAt = time.Now()
+		xsync.Signal(a.buffer.room)
+	}
+	if g.supply != caughtUp {
+		demand.note(time.Now(), g)
+	}
 }
 
 // An Allocation is the memory of the records that one poll returned for one partition. They share
@@ -59,9 +116,11 @@ type Allocation struct {
 func (a *Account) Allocate(records int, bytes int64, in *Response) *Allocation {
 	if in != nil {
 		in.users.Add(1)
+		a.buffer.used.Add(bytes)
 	}
 	a.bytes += bytes
 	a.buffer.queued.Add(bytes)
+	a.reportDemand()
 	return &Allocation{account: a, bytes: bytes, response: in, unhandled: records, unfinished: records}
 }
 
@@ -75,6 +134,7 @@ func (m *Allocation) handle(records int) {
 	a.pending += m.bytes
 	b.pending.Add(m.bytes)
 	queued := b.queued.Add(-m.bytes)
+	a.reportDemand()
 	if queued <= b.wanted.Load() {
 		xsync.Signal(b.room)
 	}
@@ -85,9 +145,13 @@ func (m *Allocation) finish(records int) {
 	if m.unfinished > 0 {
 		return
 	}
-	m.account.pending -= m.bytes
-	m.account.buffer.pending.Add(-m.bytes)
+	a, b := m.account, m.account.buffer
+	a.pending -= m.bytes
+	b.pending.Add(-m.bytes)
+	a.gauge.finish(time.Now(), m.bytes, b.share.Load())
+	a.reportDemand()
 	if m.response != nil {
+		b.used.Add(-m.bytes)
 		m.response.release()
 	}
 }

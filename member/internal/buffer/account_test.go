@@ -15,3 +15,27 @@ func TestCollectingLeavesRoomInALargeShare(t *testing.T) {
 		}
 	}
 }
+
+func TestCopyingBeginsWhenResponsesWasteMemory(t *testing.T) {
+	for name, c := range map[string]struct {
+		response, needed int64
+		want             bool
+	}{
+		"a small response":   {32, 1, false},
+		"mostly waste":       {33, 16, true},
+		"mostly needed":      {64, 48, false},
+		"needed, but a risk": {97, 97, true},
+	} {
+		b := New(64)
+		account := b.NewAccount()
+		for range 2 { // the first leaves nothing behind
+			response := b.NewResponse()
+			records := account.Allocate(1, c.needed, response)
+			response.Done(c.response)
+			if got := b.NewResponse().Crowded(); got != c.want {
+				t.Errorf("%s: got crowded %t, want %t", name, got, c.want)
+			}
+			records.Drop(1)
+		}
+	}
+}

@@ -13,12 +13,14 @@ type Buffer struct {
 	queued  atomic.Int64 // in all partitions
 	pending atomic.Int64 // likewise, of records that are handled but not finished
 	pinned  atomic.Int64 // responses that queued records point into
+	used    atomic.Int64 // the part of pinned that unfinished records take
 	wanted  atomic.Int64 // the value of queued that AwaitRoom waits for; 0 if it does not wait
 
 	partitions   atomic.Int64
 	pendingLimit atomic.Int64
+	demand       demand
 
-	room chan struct{} // capacity 1: queued has fallen to wanted
+	room chan struct{} // capacity 1: queued has fallen to wanted, or the demand has changed
 }
 
 // New returns a buffer of the given size in bytes.
@@ -38,6 +40,9 @@ func (b *Buffer) Divide(partitions int) {
 	b.partitions.Store(n)
 	b.share.Store(b.size / n)
 }
+
+// Share returns each partition's part of the buffer, in bytes.
+func (b *Buffer) Share() int64 { return b.share.Load() }
 
 // RaisePendingLimit allows for that many bytes of pending records, and reports whether the limit was lower.
 // It starts at the size of the buffer.
@@ -59,6 +64,8 @@ func (b *Buffer) limit(blocked bool) int64 {
 	return max(b.share.Load(), b.size-b.queued.Load())
 }
 
+func (b *Buffer) isNearTrimming() bool { return b.queued.Load() > b.size+b.size/4 }
+
 // maxPollDelay is the longest that pacing delays the records of other partitions, per poll.
 const maxPollDelay = 100 * time.Millisecond
 
@@ -73,7 +80,11 @@ func (b *Buffer) AwaitRoom(ctx context.Context, last Load) {
 	}
 	b.wanted.Store(wanted)
 	defer b.wanted.Store(0)
-	for timeout := time.After(maxPollDelay); b.queued.Load() > wanted; {
+	b.waitWhile(ctx, maxPollDelay, func() bool { return b.queued.Load() > wanted })
+}
+
+func (b *Buffer) waitWhile(ctx context.Context, limit time.Duration, condition func() bool) {
+	for timeout := time.After(limit); condition(); {
 		select {
 		case <-b.room:
 		case <-timeout:
@@ -95,9 +106,18 @@ type Response struct {
 
 // NewResponse is called after each poll, and Done once its records are queued.
 func (b *Buffer) NewResponse() *Response {
-	r := &Response{buffer: b, queued: b.queued.Load(), crowded: b.pinned.Load() > b.size/2}
+	b.demand.flowing.Store(false)
+	r := &Response{buffer: b, queued: b.queued.Load(), crowded: b.isCrowded()}
 	r.users.Store(1)
 	return r
+}
+
+// isCrowded reports whether responses take much memory that no record needs, or could do so once the faster
+// partitions have finished their records.
+func (b *Buffer) isCrowded() bool {
+	pinned := b.pinned.Load()
+	wasteful := pinned > b.size/2 && pinned-b.used.Load() > b.size/4
+	return wasteful || pinned-b.pending.Load() > b.size+b.size/2
 }
 
 // Add counts a record that the response holds.

@@ -3,12 +3,15 @@
 //
 // It does the accounting and makes the decisions. The consumer carries them out:
 //
-//   - Sizing. A [Sizer] adapts the limits of fetch requests to the handlers' speed.
-//   - Pacing. With a backlog in many partitions, polls wait briefly while the buffer is full.
+//   - Sizing. A [Sizer] adapts the limits of fetch requests to the handlers' speed. Unless calls would
+//     shrink with the fetches, a backlog arrives in parts that are small compared with a share, after
+//     decompression. A gauge for each partition shows when they have to be larger.
+//   - Pacing. Polls wait briefly while fast handlers have enough of their backlog queued, or while a
+//     backlog in many partitions fills the buffer.
 //   - Pausing. A partition is not fetched while it holds more than its limit: an even share, or
-//     what the others leave free.
+//     what the others leave free. A paced partition may hold twice that.
 //   - Copying. Records point into the response that brought them, so one waiting record keeps a
-//     whole response alive. Once such responses add up to half the buffer, new records are copied.
+//     whole response alive. Once such responses waste a quarter of the buffer, new records are copied.
 //   - Trimming. A broker returns at least one producer batch, however small the share is. If many
 //     partitions overshoot at once, the excess is dropped and fetched again later.
 //

@@ -42,6 +42,15 @@ func PrefixOver(records []*kgo.Record, room int64) (n int, size int64) {
 	return n, size
 }
 
+// Detach is like Copy, but copies no decompressed records, which keep only their own batch alive.
+func Detach(records []*kgo.Record) []*kgo.Record {
+	inResponse := func(r *kgo.Record) bool { return r.Attrs.CompressionType() == 0 }
+	if slices.ContainsFunc(records, inResponse) {
+		return Copy(records)
+	}
+	return slices.Clone(records) // the array may also point to transaction markers
+}
+
 // Copy returns records that share no memory with a response.
 func Copy(records []*kgo.Record) []*kgo.Record {
 	var payload int64

@@ -1,6 +1,7 @@
 package buffer
 
 import (
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -18,6 +19,9 @@ const (
 	minFetchBytes          = 1 << 20
 	minPartitionFetchBytes = 16 << 10
 
+	// firstExpansion is how many times its size a fetch is assumed to take in memory, until records have arrived.
+	firstExpansion = 16
+
 	// slowFetch is the read time from which a link is not given larger fetches.
 	slowFetch = time.Second
 
@@ -28,15 +32,20 @@ const (
 // A Sizer adapts the limits of fetch requests, unless the user set them. Fetches grow while
 // handlers keep up, because large ones cost the broker least. Once handlers fall behind, less of each
 // partition is requested, so that the buffer feeds more partitions in parallel.
+//
+// If the buffer follows the demand, that lowers the partition limit further.
 type Sizer struct {
 	mu                       sync.Mutex
 	update                   func(total, partition int32)
+	buffer                   *Buffer
 	initial, current         fetchSizes
+	applied                  fetchSizes // current, lowered to the demand
 	setsTotal, setsPartition bool
 	wasLarge                 bool  // the previous response
 	inSessions               int32 // the largest partition limit that a fetch session may still apply
 	batch                    int64 // the largest recent batch that the partition limit has to fit
 	batchAt                  time.Time
+	batches                  batchStats
 
 	read         atomic.Int64 // bytes since the last poll
 	slow         atomic.Bool  // the last fetch took at least slowFetch
@@ -61,12 +70,14 @@ func (s *Sizer) Options(bufferBytes int64, user []kgo.Opt) []kgo.Opt {
 }
 
 // Attach reads the limits from the client that was created with Options.
-func (s *Sizer) Attach(client *kgo.Client) {
+func (s *Sizer) Attach(client *kgo.Client, buffer *Buffer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.update = client.UpdateFetchMaxBytes
 	s.initial = fetchSizes{kgox.Value[int32](client, kgo.FetchMaxBytes), kgox.Value[int32](client, kgo.FetchMaxPartitionBytes)}
 	s.current = s.initial
+	s.applied = s.initial
+	s.buffer = buffer
 	// kgo checks this limit only against the initial size.
 	s.setsTotal = s.setsTotal && kgox.Value[int32](client, kgo.BrokerMaxReadBytes) >= 2*maxFetchBytes
 }
@@ -75,16 +86,18 @@ func (s *Sizer) Attach(client *kgo.Client) {
 func (s *Sizer) ObserveResponse(bytes int, took time.Duration, err error) {
 	s.read.Add(int64(bytes))
 	s.slow.Store(took >= slowFetch)
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if err != nil && took >= slowFetch { // no poll follows a fetch that times out
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.applyLocked(s.initial)
+		s.current = s.initial
 	}
+	s.applyLocked() // the next fetch is sent before Resize
 }
 
-// ObserveBatch records the compressed size of a fetched batch.
-func (s *Sizer) ObserveBatch(bytes int) {
-	if size := int64(bytes); size > s.largestBatch.Load() {
+// ObserveBatch records the size of a fetched batch.
+func (s *Sizer) ObserveBatch(batch kgo.FetchBatchMetrics) {
+	s.batches.observe(batch)
+	if size := int64(batch.CompressedBytes); size > s.largestBatch.Load() {
 		s.largestBatch.Store(size) // a race between brokers only makes the estimate smaller
 	}
 }
@@ -111,8 +124,10 @@ func (s *Sizer) Resize(load Load) (outdated bool) {
 	load.slow = s.slow.Load()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.inSessions = max(s.inSessions, s.current.partition)
-	s.applyLocked(s.next(load))
+	s.batches.update(load.largestBatch)
+	s.inSessions = max(s.inSessions, s.applied.partition)
+	s.current = s.next(load)
+	s.applyLocked()
 	outdated = s.IsFull(load) && s.current.partition < s.inSessions/2
 	if outdated {
 		s.inSessions = 0
@@ -123,11 +138,51 @@ func (s *Sizer) Resize(load Load) (outdated bool) {
 // IsFull reports whether a response took much of the total limit, so more partitions may be waiting.
 func (s *Sizer) IsFull(load Load) bool { return load.read >= int64(s.initial.total)/2 }
 
-func (s *Sizer) applyLocked(next fetchSizes) {
-	if next != s.current {
-		s.current = next
+// IsLarge reports whether a response was full, and took much of the buffer. Those of several brokers must not be
+// left to add up in one poll, which is never trimmed if the buffer had room before it.
+func (s *Sizer) IsLarge(load Load) bool { return s.IsFull(load) && load.decoded > load.buffer/4 }
+
+// Refresh applies a change of the buffer's shares.
+func (s *Sizer) Refresh() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.applyLocked()
+}
+
+func (s *Sizer) applyLocked() {
+	if s.buffer == nil { // a fetch has returned before Attach
+		return
+	}
+	next := s.current
+	if s.setsPartition && s.buffer.demand.followed.Load() {
+		next.partition = int32(min(int64(next.partition), s.demandLimit()))
+	}
+	if next != s.applied {
+		s.applied = next
 		s.update(next.total, next.partition)
 	}
+}
+
+// demandLimit returns the partition limit that the handlers need.
+func (s *Sizer) demandLimit() int64 {
+	if !s.batches.isKnown() {
+		return s.firstLimit()
+	}
+	if bytes, limited := s.buffer.fetchBytes(); limited {
+		return s.batches.limitFor(bytes)
+	}
+	return math.MaxInt32
+}
+
+// firstLimit returns the partition limit until records have arrived. It stays in the fetch sessions, and each
+// partition whose first batch is larger needs a fetch of its own. So many partitions get no small limit.
+func (s *Sizer) firstLimit() int64 {
+	const fewPartitions, smallBatch, usualBatch = 32, 32 << 10, 64 << 10
+	limit := s.buffer.Share() / firstExpansion
+	if limit < usualBatch && s.buffer.partitions.Load() > fewPartitions {
+		return math.MaxInt32
+	}
+	return max(limit, smallBatch)
 }
 
 // batchHeaderBytes is at least what kgo leaves out of the size of a batch.

@@ -37,7 +37,7 @@ func TestFetchSizesFollowTheLoad(t *testing.T) {
 
 func TestAFetchThatTimesOutResetsTheSizes(t *testing.T) {
 	var got fetchSizes
-	s := Sizer{initial: fetchSizes{8, 1}, current: fetchSizes{32, 1}, update: func(total, partition int32) { got = fetchSizes{total, partition} }}
+	s := Sizer{buffer: New(64), initial: fetchSizes{8, 1}, current: fetchSizes{32, 1}, update: func(total, partition int32) { got = fetchSizes{total, partition} }}
 	s.ObserveResponse(20, 10*time.Second, os.ErrDeadlineExceeded)
 	if got != s.initial {
 		t.Errorf("got the sizes %+v, want %+v", got, s.initial)
@@ -73,7 +73,7 @@ func TestFetchSessionsAreRenewedOnceForABacklogInManyPartitions(t *testing.T) {
 		"large shares":     {Load{share: 5 * MiB, read: 8 * MiB, queued: 20 * MiB}, 0},
 	} {
 		initial := fetchSizes{8 * MiB, MiB}
-		s := Sizer{initial: initial, current: initial, setsTotal: true, setsPartition: true, update: func(_, _ int32) {}}
+		s := Sizer{buffer: New(64 * MiB), initial: initial, current: initial, applied: initial, setsTotal: true, setsPartition: true, update: func(_, _ int32) {}}
 		c.load.buffer, c.load.decoded = 64*MiB, c.load.read
 		got := 0
 		for range 10 {

@@ -12,9 +12,10 @@ import (
 
 // A recordQueue holds a partition's polled records until their first delivery, oldest first. It outlives a run.
 type recordQueue struct {
-	batches []batch
-	memory  buffer.Account
-	dueAt   time.Time // when the oldest record is due; zero if it does not wait
+	batches  []batch
+	memory   buffer.Account
+	dueAt    time.Time // when the oldest record is due; zero if it does not wait
+	maxBatch int       // Config.MaxBatch
 }
 
 // A batch is the queued records that one poll returned for a partition.
@@ -41,6 +42,13 @@ func (q *recordQueue) count() (n int) {
 		n += len(q.batches[i].records)
 	}
 	return n
+}
+
+// announce is called before push. backlog is the number of offsets that the broker has after the records.
+func (q *recordQueue) announce(records int, bytes, backlog int64) {
+	const many = 1 << 30 // prevents an overflow
+	each := bytes / int64(records)
+	q.memory.NoteArrival(buffer.Arrival{Bytes: bytes, Backlog: min(backlog, many) * each, Call: int64(min(q.maxBatch, many)) * each})
 }
 
 // push appends records of the given total size. from is the response whose memory they share, or nil.
@@ -78,6 +86,7 @@ func (q *recordQueue) truncate(from int64) {
 
 // clear drops all records.
 func (q *recordQueue) clear() {
+	q.memory.EndBacklog()
 	for _, b := range q.batches {
 		b.memory.Drop(len(b.records))
 	}

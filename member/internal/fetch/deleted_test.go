@@ -46,7 +46,7 @@ func TestDeletionNeedsConfirmation(t *testing.T) {
 				halted := make(chan struct{})
 				poller := f.NewPoller(t.Context(), halted)
 				topic := kgo.FetchTopic{Topic: "t", TopicID: ids[test.fetched], Partitions: []kgo.FetchPartition{{Err: kerr.UnknownTopicID}}}
-				poller.recovery.fetchFailed(f.dispatch(kgo.Fetches{{Topics: []kgo.FetchTopic{topic}}}).failures[0])
+				poller.recovery.fetchFailed(f.dispatch(kgo.Fetches{{Topics: []kgo.FetchTopic{topic}}}, false).failures[0])
 				time.Sleep(time.Second)
 				close(halted)
 				began := time.Now()

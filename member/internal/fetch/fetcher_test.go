@@ -76,7 +76,7 @@ func TestPauseLastsUntilThereIsRoomOrThePartitionIsRemoved(t *testing.T) {
 				t.Errorf("%s: got paused %t, want %t", when, got, want)
 			}
 		}
-		f.dispatch(oneRecord())
+		f.dispatch(oneRecord(), false)
 		f.Resume(p)
 		check("full", true)
 
@@ -84,7 +84,7 @@ func TestPauseLastsUntilThereIsRoomOrThePartitionIsRemoved(t *testing.T) {
 		f.Resume(p)
 		check("with room", false)
 
-		f.dispatch(oneRecord())
+		f.dispatch(oneRecord(), false)
 		p.cursor.Trim(kgo.EpochOffset{Offset: 1})
 		p.cursor.SetPaused(false)
 		f.Resume(p)
@@ -92,7 +92,7 @@ func TestPauseLastsUntilThereIsRoomOrThePartitionIsRemoved(t *testing.T) {
 		f.rewind(false)
 		check("rewound", false)
 
-		f.dispatch(oneRecord())
+		f.dispatch(oneRecord(), false)
 		f.Remove(p)
 		f.Pause(p)
 		check("removed", false)
@@ -109,7 +109,7 @@ func TestRecreatedTopicIsReportedOncePerPoller(t *testing.T) {
 		p.err = kerr.UnknownTopicID
 		for n := range 2 {
 			poller := f.NewPoller(t.Context(), nil)
-			for _, e := range f.dispatch(slices.Concat(oneRecord(), oneRecord())).failures {
+			for _, e := range f.dispatch(slices.Concat(oneRecord(), oneRecord()), false).failures {
 				poller.recovery.fetchFailed(e)
 			}
 			if reports != n+1 || p.queued != 0 {

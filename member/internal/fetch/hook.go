@@ -41,8 +41,8 @@ func (h *Hook) Defaults(bufferBytes int64, user []kgo.Opt) []kgo.Opt {
 }
 
 // attach reads the limits of the client that has the hook.
-func (h *Hook) attach(client *kgo.Client) {
-	h.sizes.Attach(client)
+func (h *Hook) attach(client *kgo.Client, queues *buffer.Buffer) {
+	h.sizes.Attach(client, queues)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.maxWait = kgox.Value[time.Duration](client, kgo.FetchMaxWait)
@@ -91,7 +91,7 @@ func (h *Hook) OnBrokerRead(_ kgo.BrokerMetadata, key int16, bytes int, _, took 
 
 // OnFetchBatchRead implements kgo.HookFetchBatchRead.
 func (h *Hook) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, _ int32, batch kgo.FetchBatchMetrics) {
-	h.sizes.ObserveBatch(batch.CompressedBytes)
+	h.sizes.ObserveBatch(batch)
 }
 
 // OnBrokerE2E implements kgo.HookBrokerE2E.

@@ -23,7 +23,7 @@ func TestPaceIsOffWhileANewPartitionAwaitsRecords(t *testing.T) {
 	withFetcher(t, func(t *testing.T, f *Fetcher, _ *fakePartition) {
 		check := func(when string, want time.Duration) {
 			t.Helper()
-			if got := f.dispatch(oneRecord()).pause; got != want {
+			if got := f.dispatch(oneRecord(), false).pause; got != want {
 				t.Errorf("%s: got a pause of %s, want %s", when, got, want)
 			}
 		}

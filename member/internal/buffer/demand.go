@@ -1,0 +1,112 @@
+package buffer
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// fetchesPerShare fill the queue of a slow handler. Smaller fetches would waste more on the batch that a broker
+	// cuts off at the limit, and larger ones would overfill the buffer.
+	fetchesPerShare = 6
+
+	// resumeTime is how long a resumed partition may wait for records, at the default kgo.FetchMaxWait.
+	resumeTime = 600 * time.Millisecond
+
+	// demandDelay is how long AwaitDemand leaves a response in kgo. A record can wait for two.
+	demandDelay = 45 * time.Millisecond
+
+	// peakMemory is how long a partition's measurement outweighs the lower ones of others.
+	peakMemory = 200 * time.Millisecond
+)
+
+// A demand combines the gauges of the partitions that have a backlog. kgo has one limit for all partitions, so the
+// fastest decides.
+type demand struct {
+	followed   atomic.Bool
+	flowing    atomic.Bool            // the last poll had records of a backlog; a hung partition has a backlog, but gets none
+	partitions [supplies]atomic.Int64 // the entry for caughtUp is meaningless
+
+	fetchBytes peak[int64]
+	speed      peak[float64]
+	wait       peak[time.Duration]
+}
+
+func (d *demand) backlogs() int64 { return d.partitions[low].Load() + d.partitions[stocked].Load() }
+
+func (d *demand) isMet() bool {
+	return d.partitions[low].Load() == 0 && d.partitions[stocked].Load() > 0
+}
+
+func (d *demand) note(now time.Time, g *gauge) {
+	d.fetchBytes.note(now, g.fetchBytes())
+	d.speed.note(now, g.speed())
+	d.wait.note(now, g.wait)
+}
+
+// A peak is the highest recent value.
+type peak[T cmp.Ordered] struct {
+	mu    sync.Mutex
+	value T
+	at    time.Time
+}
+
+func (p *peak[T]) note(now time.Time, value T) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if value >= p.value || now.Sub(p.at) > peakMemory {
+		p.value, p.at = value, now
+	}
+}
+
+func (p *peak[T]) get() T {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.value
+}
+
+// FollowDemand sets whether a backlog is fetched in small parts, as the handlers need them. That must be off if
+// smaller fetches would make smaller calls.
+func (b *Buffer) FollowDemand(on bool) { b.demand.followed.Store(on) }
+
+// fetchBytes returns how much memory one fetch should bring for each partition. limited is false while the member
+// keeps up.
+func (b *Buffer) fetchBytes() (bytes int64, limited bool) {
+	backlogs := b.demand.backlogs()
+	if backlogs == 0 {
+		return b.share.Load() / fetchesPerShare, b.queued.Load() > b.size/2
+	}
+	room := max(b.share.Load(), b.size/2/backlogs) // they borrow from the other partitions
+	return max(b.demand.fetchBytes.get(), room/fetchesPerShare), true
+}
+
+// ExpectsLongPauses reports whether a partition that a poll fills will still be full when the next response arrives.
+func (b *Buffer) ExpectsLongPauses() bool {
+	d := &b.demand
+	expectsBacklog := d.flowing.Load() || d.partitions[low].Load() > 0
+	return d.followed.Load() && expectsBacklog && d.fetchBytes.get() < b.share.Load()
+}
+
+// ShouldAwaitDemand reports whether no backlog needs records now, and a pause could leave a handler idle.
+func (b *Buffer) ShouldAwaitDemand() bool {
+	d := &b.demand
+	if !d.followed.Load() || !d.flowing.Load() || !d.isMet() {
+		return false
+	}
+	speed := d.speed.get()
+	isUnknown := speed == 0
+	return isUnknown || b.outrunsResume(speed)
+}
+
+// outrunsResume reports whether a handler with that speed could empty its queue after a pause, before records arrive.
+func (b *Buffer) outrunsResume(speed float64) bool {
+	return speed*resumeTime.Seconds() >= float64(b.limit(false)/2)
+}
+
+// AwaitDemand waits briefly until a partition with a backlog needs records.
+func (b *Buffer) AwaitDemand(ctx context.Context) {
+	b.waitWhile(ctx, min(b.demand.wait.get()+demandDelay, maxPollDelay), b.demand.isMet)
+}
