@@ -49,6 +49,13 @@ type gridTopic struct {
 	ends []int64 // by partition, the offset of the next record
 }
 
+func (t *gridTopic) records() (n int64) {
+	for _, end := range t.ends {
+		n += end
+	}
+	return n
+}
+
 func newGridBroker(b *testing.B, seeds []string) *gridBroker {
 	client, err := kgo.NewClient(kgo.SeedBrokers(seeds...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(128<<10),

@@ -50,6 +50,7 @@ type gridReport struct {
 	Records      int64 // handled within the window
 	Elapsed, CPU time.Duration
 	Allocated    float64         // bytes per record
+	Fetched      float64         // bytes per distinct record, in the whole run
 	PeakHeap     uint64          // bytes, including garbage that is not yet collected
 	Latencies    []time.Duration // of the handled records that were sent within the window
 	Next         []int64         // by partition, the offset after the last handled record
@@ -78,7 +79,8 @@ func (j *gridJob) run() error {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
 	var consuming sync.WaitGroup
-	consuming.Go(func() { gridMust(j.consume(ctx, ledger)) })
+	download := &gridDownload{next: slices.Clone(j.Start)}
+	consuming.Go(func() { gridMust(j.consume(ctx, ledger, download)) })
 	if err := ledger.awaitMore(0); err != nil {
 		return err
 	}
@@ -100,6 +102,7 @@ func (j *gridJob) run() error {
 	}
 	stop()
 	consuming.Wait()
+	report.Fetched = float64(download.Load()) / float64(download.records(j.Start))
 	if report.Next, report.Latencies, err = ledger.result(); err != nil {
 		return err
 	}
@@ -180,6 +183,24 @@ func allocatedBytes() uint64 {
 	sample := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
 	metrics.Read(sample)
 	return sample[0].Value.Uint64()
+}
+
+// A gridDownload is a kgo hook that counts the bytes of fetch responses, and the distinct records in them.
+type gridDownload struct {
+	fetchedBytes
+	next []int64 // by partition; kgo has one fetch of a partition at a time
+}
+
+// OnFetchRecordBuffered implements kgo.HookFetchRecordBuffered.
+func (d *gridDownload) OnFetchRecordBuffered(r *kgo.Record) {
+	d.next[r.Partition] = max(d.next[r.Partition], r.Offset+1)
+}
+
+func (d *gridDownload) records(start []int64) (n int64) {
+	for partition, next := range d.next {
+		n += next - start[partition]
+	}
+	return n
 }
 
 // A gridLedger checks that each record is handled once and in order, and keeps latencies.

@@ -11,8 +11,9 @@ import (
 type gridShape string
 
 const (
-	gridSmall   gridShape = "100B-lz4"
-	gridHeaders gridShape = "300B-headers-zstd"
+	gridSmall      gridShape = "100B-lz4"
+	gridHeaders    gridShape = "300B-headers-zstd"
+	gridCompressed gridShape = "1KB-zstd"
 )
 
 var gridShapes = map[gridShape]struct {
@@ -21,8 +22,9 @@ var gridShapes = map[gridShape]struct {
 	headers []string
 	codec   kgo.CompressionCodec
 }{
-	gridSmall:   {8_000_000, 100, nil, kgo.Lz4Compression()},
-	gridHeaders: {3_000_000, 300, []string{"traceparent", "content-type", "source"}, kgo.ZstdCompression()},
+	gridSmall:      {8_000_000, 100, nil, kgo.Lz4Compression()},
+	gridHeaders:    {3_000_000, 300, []string{"traceparent", "content-type", "source"}, kgo.ZstdCompression()},
+	gridCompressed: {600_000, 1000, nil, kgo.ZstdCompression()},
 }
 
 // fill writes a share of a shape's records, evenly to all partitions.

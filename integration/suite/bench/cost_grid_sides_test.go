@@ -19,6 +19,7 @@ type gridSide string
 const (
 	gridMember   gridSide = "Member"
 	gridBalanced gridSide = "Member with AutoBalance"
+	gridNoLinger gridSide = "Member without a linger"
 	gridPlain    gridSide = "plain loop"
 	gridParallel gridSide = "goroutine per partition"
 	gridDefaults gridSide = "plain loop, kgo defaults"
@@ -45,9 +46,12 @@ func memberFetchSettings(b *testing.B, seeds []string, topic string) gridFetch {
 }
 
 // consume runs the job's side until ctx is canceled, and commits the handled records.
-func (j *gridJob) consume(ctx context.Context, ledger *gridLedger) error {
+func (j *gridJob) consume(ctx context.Context, ledger *gridLedger, download *gridDownload) error {
 	// Forwarders choose the output partition, so that acknowledgements arrive in input order.
-	opts := []kgo.Opt{kgo.SeedBrokers(j.Seeds...), kgo.RecordPartitioner(kgo.ManualPartitioner())}
+	opts := []kgo.Opt{kgo.SeedBrokers(j.Seeds...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.WithHooks(download)}
+	if j.Side == gridNoLinger {
+		opts = append(opts, kgo.ProducerLinger(0))
+	}
 	work := gridWork{handler: j.Cell.Handler, output: j.Output, ledger: ledger}
 	if j.Cell.Handler == gridEach {
 		for _, end := range j.End {
@@ -55,7 +59,7 @@ func (j *gridJob) consume(ctx context.Context, ledger *gridLedger) error {
 		}
 		defer work.flushTallies()
 	}
-	if j.Side == gridMember || j.Side == gridBalanced {
+	if j.Side == gridMember || j.Side == gridBalanced || j.Side == gridNoLinger {
 		opts = append(opts, kgo.WithHooks(&work))
 		m, err := member.New(member.Config{Group: j.Group, Topics: []string{j.Topic}, Client: opts, AutoBalance: j.Side == gridBalanced})
 		if err != nil {

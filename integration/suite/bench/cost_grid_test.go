@@ -57,6 +57,8 @@ type gridCell struct {
 
 const gridBacklog = 0
 
+var gridCompressedCell = gridCell{Rate: gridBacklog, Handler: gridPerRecord, Partitions: 24, Shape: gridCompressed}
+
 // gridCells has only live rates that the better peer can sustain. Backlogs come first, because they
 // also warm up the broker.
 var gridCells = []gridCell{
@@ -69,6 +71,7 @@ var gridCells = []gridCell{
 	{Rate: gridBacklog, Handler: gridSink, Partitions: 12},
 	{Rate: gridBacklog, Handler: gridEach, Partitions: 12, Shape: gridSmall},
 	{Rate: gridBacklog, Handler: gridFree, Partitions: 12, Shape: gridHeaders},
+	gridCompressedCell,
 	{Rate: 100, Handler: gridFree, Partitions: 500},
 	{Rate: 100, Handler: gridPerCall, Partitions: 1},
 	{Rate: 100, Handler: gridForward, Partitions: 1},
@@ -95,17 +98,25 @@ func (c gridCell) String() string {
 }
 
 func (c gridCell) sides() []gridSide {
-	switch {
-	case c.Handler == gridSink:
-		return []gridSide{gridMember, gridBatching}
-	case c.Shape != "":
-		return []gridSide{gridMember, gridPlain, gridDefaults}
-	}
-	sides := []gridSide{gridMember, gridPlain, gridParallel}
-	if c.Rate == gridBacklog && c.Handler == gridFree {
-		sides = append(sides, gridDefaults)
+	sides := append([]gridSide{gridMember}, c.peers()...)
+	if c.Handler == gridForward && c.Rate != gridBacklog { // the peers skip the linger
+		sides = append(sides, gridNoLinger)
 	}
 	return sides
+}
+
+func (c gridCell) peers() []gridSide {
+	switch {
+	case c.Handler == gridSink:
+		return []gridSide{gridBatching}
+	case c == gridCompressedCell:
+		return []gridSide{gridParallel}
+	case c.Shape != "":
+		return []gridSide{gridPlain, gridDefaults}
+	case c.Rate == gridBacklog && c.Handler == gridFree:
+		return []gridSide{gridPlain, gridParallel, gridDefaults}
+	}
+	return []gridSide{gridPlain, gridParallel}
 }
 
 // BenchmarkGrid compares a Member that has the default Config with kgo poll loops, for each of
@@ -158,10 +169,12 @@ func BenchmarkGrid(b *testing.B) {
 	}
 }
 
-func gridSeeds(b *testing.B) []string {
+func gridSeeds(b *testing.B) []string { return gridSeedsOf(b, 1) }
+
+func gridSeedsOf(b *testing.B, brokers int) []string {
 	port := os.Getenv(gridPortVariable)
 	if port == "" {
-		return cluster.Start(b, cluster.WithNodes(1), cluster.WithPatience()).Seeds()
+		return cluster.Start(b, cluster.WithNodes(brokers), cluster.WithPatience()).Seeds()
 	}
 	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
 		b.Fatalf("invalid %s %q: use the port of a broker on 127.0.0.1", gridPortVariable, port)
@@ -181,7 +194,7 @@ type grid struct {
 func (g *grid) measure(cell gridCell) map[gridSide][]gridSample {
 	topic, created := g.broker.input(cell, g.window)
 	if created {
-		g.run(cell, cell.sides()[1], topic, "") // warms up the broker
+		g.run(cell, cell.peers()[0], topic, "") // warms up the broker
 	}
 	samples := make(map[gridSide][]gridSample)
 	sides, began := cell.sides(), time.Now()
@@ -226,6 +239,7 @@ func (g *grid) run(cell gridCell, side gridSide, topic *gridTopic, profile strin
 		p99:        gridP99(report.Latencies, measured),
 		cpu:        report.CPU.Seconds() / float64(report.Records),
 		allocated:  report.Allocated,
+		fetched:    report.Fetched,
 		heap:       float64(report.PeakHeap),
 	}
 }

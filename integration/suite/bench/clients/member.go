@@ -1,0 +1,73 @@
+package main
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member"
+	"github.com/groupkit/groupkit/plugin/prom"
+)
+
+func memberConfig(j *job) member.Config {
+	return member.Config{
+		Group:       j.group,
+		Topics:      []string{j.topic},
+		BufferBytes: j.bufferBytes,
+		HooksConfig: member.HooksConfig{Logger: slog.New(slog.NewJSONHandler(io.Discard, nil))},
+		Client:      []kgo.Opt{kgo.SeedBrokers(j.broker), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.WithHooks(outputHook{j})},
+	}
+}
+
+type outputHook struct{ job *job }
+
+// OnProduceRecordUnbuffered implements kgo.HookProduceRecordUnbuffered.
+func (h outputHook) OnProduceRecordUnbuffered(_ *kgo.Record, err error) {
+	must(err)
+	h.job.handle(1)
+}
+
+func consumeEach(j *job) error { return runEach(j, memberConfig(j)) }
+
+// consumeWithChecklist has the configuration of docs/start/production-checklist.md.
+func consumeWithChecklist(j *job) error {
+	metrics := prom.New(j.group)
+	cfg := memberConfig(j)
+	cfg.HandOver = true
+	cfg.StallTimeout = 5 * time.Minute
+	cfg.DeadLetterTopic = j.topic + ".dead"
+	cfg.OnFailure = member.DeadLetterPermanent
+	cfg.Announce = true
+	cfg.OnEvent = metrics.Observe
+	cfg.Monitors = []member.Monitor{metrics.Monitor}
+	cfg.Client = append(cfg.Client, kgo.InstanceID(j.group), kgo.SessionTimeout(20*time.Second), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	return runEach(j, cfg)
+}
+
+func runEach(j *job, cfg member.Config) error {
+	m, err := member.New(cfg)
+	if err != nil {
+		return err
+	}
+	return m.RunUntil(context.Background(), member.Each(func(ctx context.Context, r *kgo.Record) error {
+		if j.forwards() {
+			return m.Produce(ctx, &kgo.Record{Topic: j.output, Key: r.Key, Value: r.Value[:outputBytes]})
+		}
+		j.handle(1)
+		return nil
+	}))
+}
+
+func consumeBatches(j *job) error {
+	m, err := member.New(memberConfig(j))
+	if err != nil {
+		return err
+	}
+	return m.RunUntil(context.Background(), func(_ context.Context, records []*kgo.Record) error {
+		j.handle(len(records))
+		return nil
+	})
+}
