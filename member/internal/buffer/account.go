@@ -33,7 +33,8 @@ func (a *Account) IsFull(blocked bool) bool {
 	b := a.buffer
 	limit := b.limit(blocked)
 	isPaced := !blocked && b.demand.followed.Load() && b.outrunsResume(a.gauge.speed())
-	if isPaced && !b.isNearTrimming() { // polls wait for it, unless another partition needs records
+	limitsCalls := a.gauge.last.Call > b.share.Load()
+	if isPaced && !limitsCalls && !b.isNearTrimming() { // polls wait for it, unless another partition needs records
 		limit *= 2
 	}
 	return a.bytes > limit
