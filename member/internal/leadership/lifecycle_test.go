@@ -93,3 +93,18 @@ func TestLeadIsAFaultWhileItFailsOrOutlastsItsTerm(t *testing.T) {
 		}
 	})
 }
+
+func TestTermIsReadyOnceThePreviousOneHasFinished(t *testing.T) {
+	first := New(t.Context(), info, func(events.Event) {})
+	second := New(t.Context(), info, func(events.Event) {})
+	second.Bind(Binding{Previous: first})
+	first.Cancel(ErrSuperseded)
+	first.Resign()
+	if second.Ready() {
+		t.Fatal("got Ready() = true while the previous Lead may be running, want false")
+	}
+	first.Finish()
+	if !first.Ready() || !second.Ready() {
+		t.Errorf("got Ready() = %t without a previous term and %t after it, want true for both", first.Ready(), second.Ready())
+	}
+}

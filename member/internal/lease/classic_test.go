@@ -15,6 +15,7 @@ import (
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/scripted"
 	"github.com/groupkit/groupkit/member/internal/channel"
 )
 
@@ -181,6 +182,38 @@ func TestHeartbeatTriesTheGenerationThatTheMemberMissed(t *testing.T) {
 				}
 				if generation, ok := errors.AsType[RebalancingIn](err); ok {
 					t.Errorf("got RebalancingIn(%d), want a result that does not restart the rebalance timeout", generation)
+				}
+			})
+		})
+	}
+}
+
+// The probe says only whether a heartbeat can be trusted, and nothing about the member.
+func TestConfirmNeedsBothTheProbeAndTheHeartbeat(t *testing.T) {
+	for name, c := range map[string]struct {
+		probe, heartbeat scripted.Reply
+		want             error
+	}{
+		"loaded, but evicted":   {heartbeat: scripted.Reply{Err: kerr.UnknownMemberID}, want: ErrLost},
+		"accepted, but loading": {probe: scripted.Reply{Err: kerr.CoordinatorLoadInProgress}, want: channel.ErrUnavailable},
+	} {
+		t.Run(name, func(t *testing.T) {
+			kafkatest.InVirtualTime(t, func(t *testing.T) {
+				coordinator := scripted.NewCoordinator(t)
+				coordinator.Reply(kmsg.OffsetFetch, c.probe)
+				coordinator.Reply(kmsg.Heartbeat, c.heartbeat)
+				client := scripted.NewClient(t, coordinator.Options()...)
+				settings := kgox.Settings{Group: "g", Session: 10 * time.Second}
+				source := Classic{
+					Route:     channel.For(client, settings).Coordinator(channel.Urgent),
+					Settings:  settings,
+					Identity:  func() (string, int32) { return "m", 0 },
+					Interpret: func(_ int32, result error) error { return result },
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), settings.Session)
+				defer cancel()
+				if _, err := source.Confirm(ctx, "m"); !errors.Is(err, c.want) {
+					t.Errorf("got %v, want %v", err, c.want)
 				}
 			})
 		})

@@ -96,3 +96,19 @@ func TestConversionDuringARevocationLosesThePartitions(t *testing.T) {
 		}
 	}
 }
+
+func TestConversionProbeGivesUpInTimeForAnother(t *testing.T) {
+	inGroup(t, "", classic, func(t *testing.T, g *group) {
+		m := g.join()
+		intercept(g, func(*kmsg.OffsetFetchRequest) kmsg.Response {
+			g.SleepControl(func() { time.Sleep(timeout / 2) })
+			return nil
+		})
+		began := time.Now()
+		_, err := m.probeConversion(t.Context(), m.membership.State().JoinedAs)
+		if took := time.Since(began); err == nil || took != timeout/3 {
+			t.Errorf("got %v after %s, want an error after %s", err, took, timeout/3)
+		}
+		pass(timeout) // for the delayed response
+	})
+}
