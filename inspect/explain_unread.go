@@ -53,15 +53,26 @@ func (f *groupFacts) unreadLag() []explain.Check {
 // checkUncommitted doubts the partitions that have no commit and no known backlog. Package explain describes
 // the quiet ones.
 func (f *groupFacts) checkUncommitted(partitions []rpc.PartitionID) []explain.Check {
-	partitions = slices.DeleteFunc(partitions, f.isQuiet)
+	var failed, backdated []rpc.PartitionID
+	for _, p := range partitions {
+		if _, isLookedUp := f.arrivals[p]; !isLookedUp {
+			failed = append(failed, p)
+		} else if !f.isQuiet(p) {
+			backdated = append(backdated, p)
+		}
+	}
+	return slices.Concat(
+		doubtUncommitted(failed, "the lookup of new records failed; "+allowMoreTime, stepAllowTime),
+		doubtUncommitted(backdated, "the new records have old timestamps (--for 2m)", stepObserve),
+	)
+}
+
+func doubtUncommitted(partitions []rpc.PartitionID, reason, step string) []explain.Check {
 	if len(partitions) == 0 {
 		return nil
 	}
-	subject := fmt.Sprintf("whether the members consume %s: the group has no committed offset there, and ", namePartitions(partitions))
-	if _, isLookedUp := f.arrivals[partitions[0]]; !isLookedUp {
-		return doubtProgress(subject+"the lookup of new records failed; "+allowMoreTime, stepAllowTime)
-	}
-	return doubtProgress(subject+"the new records have old timestamps (--for 2m)", stepObserve)
+	text := fmt.Sprintf("whether the members consume %s: the group has no committed offset there, and %s", namePartitions(partitions), reason)
+	return doubtProgress(text, step)
 }
 
 // unreadRecords names the partitions that stand still before a single unread offset.

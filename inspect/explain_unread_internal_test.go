@@ -109,6 +109,46 @@ func TestExplainShowsNoExactLagForUncommittedRecords(t *testing.T) {
 	}
 }
 
+// factsWithoutCommits returns a group that has not committed in the first n of its two partitions, each of which
+// receives five records.
+func factsWithoutCommits(n int32) *groupFacts {
+	f := factsOf("classic", ownerOf("a", "orders", 0, 1))
+	f.loggedFrom = f.began.Add(-time.Hour)
+	for i, at := range []time.Time{f.began, f.period.To} {
+		for p := range n {
+			row := PartitionLag{Topic: "orders", Partition: p, Uncommitted: true, Member: new("a"), Start: new(int64), End: new(int64(100 + 5*i))}
+			f.groupWithLag().Lag.Partitions[p] = row
+		}
+		f.samples.add(f.groupWithLag())
+		f.samples[i].at = at
+	}
+	f.mergePollsWithLog()
+	return f
+}
+
+func TestExplainKeepsRateAndAgeBesideABusyUncommittedPartition(t *testing.T) {
+	f := factsWithoutCommits(1)
+	f.arrivals = map[rpc.PartitionID]timedOffset{{Topic: "orders"}: {offset: 100, at: f.began}}
+	const want = "arriving 0/s, handled 0/s, lag at least 0, age at least 0s"
+	if got := fmt.Sprint(f.diagnose().Verdicts[0].Evidence); !strings.Contains(got, want) {
+		t.Errorf("got %s, want the figures of orders-1: %s", got, want)
+	}
+}
+
+func TestExplainGivesEachUncommittedPartitionItsOwnReason(t *testing.T) {
+	f := factsWithoutCommits(2)
+	f.arrivals = map[rpc.PartitionID]timedOffset{{Topic: "orders"}: {offset: -1}}
+	got := fmt.Sprint(f.diagnose().Unknown)
+	for _, want := range []string{
+		`consume "orders-0": the group has no committed offset there, and the new records have old timestamps`,
+		`consume "orders-1": the group has no committed offset there, and the lookup of new records failed`,
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("got %s, want %q", got, want)
+		}
+	}
+}
+
 func TestExplainSuggestsNoFlagThatWasGiven(t *testing.T) {
 	for _, test := range []struct {
 		polling, timeout time.Duration

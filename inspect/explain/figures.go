@@ -80,13 +80,28 @@ func groupFigures(h *history) *Progress {
 	return knownFigures(h)
 }
 
+// measuredFigures is knownFigures without the partitions in which records wait before the first commit. They have
+// neither a handling rate nor an age, which would hide those of the others.
+func measuredFigures(h *history) *Progress {
+	if !h.pace.isSampled {
+		return knownFigures(h)
+	}
+	measured := slices.DeleteFunc(slices.Clone(h.pace.partitions), func(s *partitionState) bool { return s.isLagUnknown })
+	if len(measured) == 0 {
+		return nil
+	}
+	figures := figuresOf(measured...)
+	figures.AtLeast = h.pace.isLagUnknown()
+	return &figures
+}
+
 // quotePartialFigures adds the figures that groupFigures withholds to a verdict's evidence.
 func quotePartialFigures(h *history, verdict *finding) {
-	figures := knownFigures(h)
+	figures := measuredFigures(h)
 	if figures == nil || len(h.pace.unread) == 0 {
 		return
 	}
-	text := fmt.Sprintf("the lag of %s is unknown; as far as read: %s", abbreviateList(h.pace.unread, ", "), figures)
+	text := fmt.Sprintf("the lag of %s is unknown; from the other partitions: %s", abbreviateList(h.pace.unread, ", "), figures)
 	verdict.addEvidence(h.endTime(), SourcePoll, text)
 }
 

@@ -90,7 +90,7 @@ func stateCases() []progressCase {
 		{"only other commits are visible", append(slices.Clone(hidden), otherCommit), stalled, Possible, "up to 2m"},
 		{"turns", takingTurns(), healthy, Possible, "catching up: orders-1 waits"},
 		{"the first owner has just started", started, healthy, Possible, "has just started"},
-		{"one lag is unknown", append(groupWith(consumption(5, 599, fullSpeed)), unread), healthy, Possible, "the lag of orders-1 is unknown; as far as read: arriving 10/s"},
+		{"one lag is unknown", append(groupWith(consumption(5, 599, fullSpeed)), unread), healthy, Possible, "the lag of orders-1 is unknown; from the other partitions: arriving 10/s"},
 		{"one lag is unknown, and another stands", append(groupWith(consumption(5, 560, fullSpeed)), unread), healthy, Possible, "a backlog of at least"},
 		{"one lag is unknown in a stalled group", append(groupWith(consumption(5, 500, fullSpeed)), unread), stalled, Likely, "lag at least"},
 		{"one partition is quiet", append(groupWith(consumption(5, 599, fullSpeed)), quiet), healthy, Possible, "the partitions with a committed offset keep up"},
