@@ -16,8 +16,8 @@ func (g groupPace) overallState() (pace.State, []*partitionState) {
 	if !g.isSampled {
 		return g.total.State, nil
 	}
-	// A stall gets no verdict if the group has no members.
-	if unclear := slices.Concat(g.in(pace.Unknown), g.in(pace.Stalled)); len(unclear) > 0 {
+	// Neither a stall nor a growing lag gets a verdict if the group has no members.
+	if unclear := slices.Concat(g.in(pace.Unknown), g.in(pace.Stalled), g.in(pace.Behind)); len(unclear) > 0 {
 		return pace.Unknown, unclear
 	}
 	for _, state := range []pace.State{pace.Delayed, pace.CatchingUp} {

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/groupkit/groupkit/inspect/explain/internal/pace"
 )
 
 // consumption returns the offsets of orders-0, which receives 10 records per second until 600s. The
@@ -114,6 +116,15 @@ func TestStatesDecideTheVerdicts(t *testing.T) {
 		if strings.Contains(text, "keeps up") && test.text != "keeps up" {
 			t.Errorf("%s: got %s, want no claim that the group keeps up", test.name, text)
 		}
+	}
+}
+
+// The members of a crash loop are usually absent, and then no verdict reports the growing lag.
+func TestStatesDoNotTakeAGrowingLagForCurrent(t *testing.T) {
+	behind := &partitionState{seen: Observation{Backlog: &Backlog{Lag: 1000}}, Result: pace.Result{State: pace.Behind}}
+	group := groupPace{partitions: []*partitionState{behind}, isSampled: true}
+	if got, _ := group.overallState(); got != pace.Unknown {
+		t.Errorf("got %s, want %s", got, pace.Unknown)
 	}
 }
 
