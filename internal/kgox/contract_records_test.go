@@ -275,7 +275,7 @@ func produce(t *testing.T, cluster *kafkatest.Cluster, records int) {
 	}
 }
 
-// Relied on by fetch.pollAllButLast.
+// Relied on by fetch.Fetcher.poll.
 func TestKgoFetchesAgainOnlyAfterTheLastRecordIsPolled(t *testing.T) {
 	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
 		produce(t, cluster, 3)

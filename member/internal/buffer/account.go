@@ -1,6 +1,7 @@
 package buffer
 
 import (
+	"math"
 	"time"
 
 	"github.com/groupkit/groupkit/member/internal/xsync"
@@ -33,7 +34,7 @@ func (a *Account) IsFull(blocked bool) bool {
 	b := a.buffer
 	limit := b.limit(blocked)
 	isPaced := !blocked && b.demand.followed.Load() && b.outrunsResume(a.gauge.speed())
-	limitsCalls := a.gauge.last.Call > b.share.Load()
+	limitsCalls := a.gauge.last.Call > b.share.Load()   // so a longer queue would make them larger
 	if isPaced && !limitsCalls && !b.isNearTrimming() { // polls wait for it, unless another partition needs records
 		limit *= 2
 	}
@@ -61,6 +62,9 @@ func (a *Account) HasTooMuchPending() bool {
 
 // NoteArrival is called before Allocate.
 func (a *Account) NoteArrival(arrival Arrival) {
+	if arrival.Call > a.buffer.Share() { // the size of a fetch decides that of a call
+		arrival.Call = math.MaxInt32
+	}
 	now := time.Now()
 	a.gauge.advance(now, a.bytes+a.pending > 0)
 	a.gauge.arrive(now, arrival)

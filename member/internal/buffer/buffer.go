@@ -64,6 +64,8 @@ func (b *Buffer) limit(blocked bool) int64 {
 	return max(b.share.Load(), b.size-b.queued.Load())
 }
 
+func isBehind(queued, size int64) bool { return queued > size/8 }
+
 func (b *Buffer) isNearTrimming() bool { return b.queued.Load() > b.size+b.size/4 }
 
 // maxPollDelay is the longest that pacing delays the records of other partitions, per poll.
@@ -116,7 +118,7 @@ func (b *Buffer) NewResponse() *Response {
 // partitions have finished their records.
 func (b *Buffer) isCrowded() bool {
 	pinned := b.pinned.Load()
-	wasteful := pinned > b.size/2 && pinned-b.used.Load() > b.size/4
+	wasteful := pinned-b.used.Load() > b.size/2
 	return wasteful || pinned-b.pending.Load() > b.size+b.size/2
 }
 
@@ -126,9 +128,13 @@ func (r *Response) Add(size int64) { r.bytes += size }
 // Crowded reports whether the response's records should be copied.
 func (r *Response) Crowded() bool { return r.crowded }
 
-// MayOvershoot reports whether a partition may keep records of the response beyond its share. The
+// MayOvershoot reports whether a partition may keep that many bytes, although they exceed its share. The
 // response itself does not count: it is in memory already, and a fast handler frees it soon.
-func (r *Response) MayOvershoot(blocked bool) bool {
+func (r *Response) MayOvershoot(bytes int64, blocked bool) bool {
+	isSmall := r.buffer.demand.followed.Load() && bytes <= r.buffer.Share()/2
+	if isSmall && !blocked { // not worth a rewind
+		return true
+	}
 	most := r.buffer.size + r.buffer.size/2
 	if blocked {
 		most = r.buffer.size / 4

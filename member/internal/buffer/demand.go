@@ -16,8 +16,11 @@ const (
 	// resumeTime is how long a resumed partition may wait for records, at the default kgo.FetchMaxWait.
 	resumeTime = 600 * time.Millisecond
 
-	// demandDelay is how long AwaitDemand leaves a response in kgo. A record can wait for two.
+	// demandDelay is how long AwaitDemand leaves a response in kgo after its expected arrival. A record can wait for two.
 	demandDelay = 45 * time.Millisecond
+
+	// behindMemory outlasts the empty queues after a pause, which do not show that handlers keep up.
+	behindMemory = 2 * time.Second
 
 	// peakMemory is how long a partition's measurement outweighs the lower ones of others.
 	peakMemory = 200 * time.Millisecond
@@ -27,7 +30,8 @@ const (
 // fastest decides.
 type demand struct {
 	followed   atomic.Bool
-	flowing    atomic.Bool            // the last poll had records of a backlog; a hung partition has a backlog, but gets none
+	flowing    atomic.Bool // the last poll had records of a backlog; a hung partition has a backlog, but gets none
+	behindAt   atomic.Pointer[time.Time]
 	partitions [supplies]atomic.Int64 // the entry for caughtUp is meaningless
 
 	fetchBytes peak[int64]
@@ -72,6 +76,22 @@ func (p *peak[T]) get() T {
 // smaller fetches would make smaller calls.
 func (b *Buffer) FollowDemand(on bool) { b.demand.followed.Store(on) }
 
+// checkBehind is called when a response arrives. Once that is queued, even fast handlers seem to be behind.
+func (b *Buffer) checkBehind() {
+	if isBehind(b.queued.Load(), b.size) {
+		b.demand.behindAt.Store(new(time.Now()))
+	}
+}
+
+// wasBehind reports whether a recent response has found the handlers behind.
+func (d *demand) wasBehind() bool {
+	at := d.behindAt.Load()
+	return at != nil && time.Since(*at) < behindMemory
+}
+
+// IsBehind reports whether the handlers do not keep up with the fetches.
+func (b *Buffer) IsBehind() bool { return isBehind(b.queued.Load(), b.size) || b.demand.wasBehind() }
+
 // fetchBytes returns how much memory one fetch should bring for each partition. limited is false while the member
 // keeps up.
 func (b *Buffer) fetchBytes() (bytes int64, limited bool) {
@@ -80,14 +100,13 @@ func (b *Buffer) fetchBytes() (bytes int64, limited bool) {
 		return b.share.Load() / fetchesPerShare, b.queued.Load() > b.size/2
 	}
 	room := max(b.share.Load(), b.size/2/backlogs) // they borrow from the other partitions
-	return max(b.demand.fetchBytes.get(), room/fetchesPerShare), true
+	return max(b.demand.fetchBytes.get(), room/fetchesPerShare), b.IsBehind()
 }
 
 // ExpectsLongPauses reports whether a partition that a poll fills will still be full when the next response arrives.
 func (b *Buffer) ExpectsLongPauses() bool {
 	d := &b.demand
-	expectsBacklog := d.flowing.Load() || d.partitions[low].Load() > 0
-	return d.followed.Load() && expectsBacklog && d.fetchBytes.get() < b.share.Load()
+	return d.followed.Load() && d.flowing.Load() && d.fetchBytes.get() < b.share.Load()
 }
 
 // ShouldAwaitDemand reports whether no backlog needs records now, and a pause could leave a handler idle.

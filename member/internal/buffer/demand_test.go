@@ -31,12 +31,13 @@ func TestDemandCoversTheWaitForAFetch(t *testing.T) {
 		paused     bool
 		want       int64
 	}{
-		"a slow handler":   {arrival: Arrival{Bytes: 1000, Backlog: deep}, busy: time.Second, want: shareBytes / fetchesPerShare},
-		"large calls":      {arrival: Arrival{Bytes: 1000, Backlog: deep, Call: MB}, busy: time.Second, want: 2 * MB},
-		"a fast handler":   {arrival: Arrival{Bytes: MB, Backlog: deep}, busy: 3 * ms, want: 8 * MB},
-		"a distant broker": {arrival: Arrival{Bytes: MB, Backlog: deep}, busy: 10 * ms, idle: 50 * ms, want: 10 * MB},
-		"after a pause":    {arrival: Arrival{Bytes: MB, Backlog: deep}, busy: 10 * ms, idle: 500 * ms, paused: true, want: 2 * MB},
-		"a short backlog":  {arrival: Arrival{Bytes: MB, Backlog: MB}, want: 4 * MB},
+		"a slow handler":     {arrival: Arrival{Bytes: 1000, Backlog: deep}, busy: time.Second, want: shareBytes / fetchesPerShare},
+		"large calls":        {arrival: Arrival{Bytes: 1000, Backlog: deep, Call: MB}, busy: time.Second, want: 2 * MB},
+		"calls over a share": {arrival: Arrival{Bytes: MB, Backlog: 99 * MB, Call: shareBytes + 1}, busy: time.Second, want: 200 * MB},
+		"a fast handler":     {arrival: Arrival{Bytes: MB, Backlog: deep}, busy: 3 * ms, want: 8 * MB},
+		"a distant broker":   {arrival: Arrival{Bytes: MB, Backlog: deep}, busy: 10 * ms, idle: 50 * ms, want: 10 * MB},
+		"after a pause":      {arrival: Arrival{Bytes: MB, Backlog: deep}, busy: 10 * ms, idle: 500 * ms, paused: true, want: 2 * MB},
+		"a short backlog":    {arrival: Arrival{Bytes: MB, Backlog: MB}, want: 4 * MB},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			b, account := following()
@@ -48,8 +49,8 @@ func TestDemandCoversTheWaitForAFetch(t *testing.T) {
 			records.Drop(1)
 			time.Sleep(c.idle)
 			receive(account, c.arrival)
-			if got, limited := b.fetchBytes(); !limited || got < c.want-1 || got > c.want {
-				t.Errorf("%s: got %d bytes and limited %t, want %d and true", name, got, limited, c.want)
+			if got, _ := b.fetchBytes(); got < c.want-1 || got > c.want {
+				t.Errorf("%s: got %d bytes, want %d", name, got, c.want)
 			}
 			account.EndBacklog()
 			b.NewResponse()
@@ -99,13 +100,27 @@ func TestDemandIsFetchedInWholeCompressedBatches(t *testing.T) {
 	}
 }
 
-func TestDemandLeavesTheUsersPartitionLimit(t *testing.T) {
-	for setsPartition, want := range map[bool]int32{true: shareBytes / firstExpansion, false: 1 << 20} {
-		b, _ := following()
-		s := Sizer{buffer: b, current: fetchSizes{8 << 20, 1 << 20}, setsPartition: setsPartition, update: func(_, _ int32) {}}
-		s.Refresh()
-		if s.applied.partition != want {
-			t.Errorf("the member sets the limit %t: got %d, want %d", setsPartition, s.applied.partition, want)
+func TestDemandLowersOnlyTheMembersOwnLimitWhileItIsBehind(t *testing.T) {
+	const configured = 1 << 20
+	for name, c := range map[string]struct {
+		queued, minBytes int64
+		userSet          bool
+		want             int32
+	}{
+		"behind":           {queued: shareBytes, want: shareBytes / fetchesPerShare / 8},
+		"keeping up":       {queued: shareBytes / 4, want: configured},
+		"the user's limit": {queued: shareBytes, userSet: true, want: configured},
+		"FetchMinBytes":    {queued: shareBytes, minBytes: 500_000, want: 500_000},
+	} {
+		b, account := following()
+		receive(account, Arrival{Bytes: c.queued, Backlog: shareBytes})
+		var got int32
+		s := Sizer{buffer: b, current: fetchSizes{8 << 20, configured}, setsPartition: !c.userSet, minBytes: c.minBytes}
+		s.update = func(_, partition int32) { got = partition }
+		s.batches.expansion = 8
+		s.ObserveResponse(0, 0, nil)
+		if got != c.want {
+			t.Errorf("%s: got a limit of %d, want %d", name, got, c.want)
 		}
 	}
 }
@@ -117,5 +132,15 @@ func TestDemandOfAHungPartitionDelaysNoOther(t *testing.T) {
 	receive(new(b.NewAccount()), Arrival{Bytes: 1})
 	if b.ShouldAwaitDemand() || b.ExpectsLongPauses() {
 		t.Error("got a wait or long pauses after a poll of live records, want neither")
+	}
+}
+
+func TestDemandSizedArrivalsAreNotTrimmed(t *testing.T) {
+	b, account := following()
+	account.Allocate(1, 4*shareBytes, nil)
+	r := b.NewResponse()
+	got := [...]bool{r.MayOvershoot(shareBytes/2, false), r.MayOvershoot(shareBytes, false), r.MayOvershoot(1, true)}
+	if want := [...]bool{true, false, false}; got != want {
+		t.Errorf("got %v for small, large and blocked arrivals, want %v", got, want)
 	}
 }

@@ -19,9 +19,6 @@ const (
 	minFetchBytes          = 1 << 20
 	minPartitionFetchBytes = 16 << 10
 
-	// firstExpansion is how many times its size a fetch is assumed to take in memory, until records have arrived.
-	firstExpansion = 16
-
 	// slowFetch is the read time from which a link is not given larger fetches.
 	slowFetch = time.Second
 
@@ -40,6 +37,7 @@ type Sizer struct {
 	buffer                   *Buffer
 	initial, current         fetchSizes
 	applied                  fetchSizes // current, lowered to the demand
+	minBytes                 int64      // kgo.FetchMinBytes; a broker delays a smaller response
 	setsTotal, setsPartition bool
 	wasLarge                 bool  // the previous response
 	inSessions               int32 // the largest partition limit that a fetch session may still apply
@@ -78,6 +76,7 @@ func (s *Sizer) Attach(client *kgo.Client, buffer *Buffer) {
 	s.current = s.initial
 	s.applied = s.initial
 	s.buffer = buffer
+	s.minBytes = int64(kgox.Value[int32](client, kgo.FetchMinBytes))
 	// kgo checks this limit only against the initial size.
 	s.setsTotal = s.setsTotal && kgox.Value[int32](client, kgo.BrokerMaxReadBytes) >= 2*maxFetchBytes
 }
@@ -88,6 +87,10 @@ func (s *Sizer) ObserveResponse(bytes int, took time.Duration, err error) {
 	s.slow.Store(took >= slowFetch)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.buffer == nil { // a fetch has returned before Attach
+		return
+	}
+	s.buffer.checkBehind()
 	if err != nil && took >= slowFetch { // no poll follows a fetch that times out
 		s.current = s.initial
 	}
@@ -142,17 +145,7 @@ func (s *Sizer) IsFull(load Load) bool { return load.read >= int64(s.initial.tot
 // left to add up in one poll, which is never trimmed if the buffer had room before it.
 func (s *Sizer) IsLarge(load Load) bool { return s.IsFull(load) && load.decoded > load.buffer/4 }
 
-// Refresh applies a change of the buffer's shares.
-func (s *Sizer) Refresh() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.applyLocked()
-}
-
 func (s *Sizer) applyLocked() {
-	if s.buffer == nil { // a fetch has returned before Attach
-		return
-	}
 	next := s.current
 	if s.setsPartition && s.buffer.demand.followed.Load() {
 		next.partition = int32(min(int64(next.partition), s.demandLimit()))
@@ -163,26 +156,14 @@ func (s *Sizer) applyLocked() {
 	}
 }
 
-// demandLimit returns the partition limit that the handlers need.
+// demandLimit returns the partition limit that the handlers need. The first fetch cannot be made small: its limit
+// stays in the session, and each partition with a larger batch would need a fetch of its own.
 func (s *Sizer) demandLimit() int64 {
-	if !s.batches.isKnown() {
-		return s.firstLimit()
-	}
-	if bytes, limited := s.buffer.fetchBytes(); limited {
-		return s.batches.limitFor(bytes)
-	}
-	return math.MaxInt32
-}
-
-// firstLimit returns the partition limit until records have arrived. It stays in the fetch sessions, and each
-// partition whose first batch is larger needs a fetch of its own. So many partitions get no small limit.
-func (s *Sizer) firstLimit() int64 {
-	const fewPartitions, smallBatch, usualBatch = 32, 32 << 10, 64 << 10
-	limit := s.buffer.Share() / firstExpansion
-	if limit < usualBatch && s.buffer.partitions.Load() > fewPartitions {
+	bytes, limited := s.buffer.fetchBytes()
+	if !limited || !s.batches.isKnown() {
 		return math.MaxInt32
 	}
-	return max(limit, smallBatch)
+	return max(s.batches.limitFor(bytes), s.minBytes)
 }
 
 // batchHeaderBytes is at least what kgo leaves out of the size of a batch.
@@ -190,7 +171,7 @@ const batchHeaderBytes = 128
 
 func (s *Sizer) next(load Load) fetchSizes {
 	next := s.initial
-	behind := load.queued > load.buffer/8
+	behind := isBehind(load.queued, load.buffer)
 	large := load.read >= int64(s.initial.total)/4
 	// Whether handlers keep up shows only after a large response.
 	if s.setsTotal && large && s.wasLarge && !behind && !load.slow {

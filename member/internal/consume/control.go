@@ -95,6 +95,7 @@ func (co *Consumer) stopPartition(p *partition, cause error) {
 	p.mu.Lock()
 	p.gate.stop(cause)
 	p.fetch.SetPaused(true)
+	p.queue.memory.EndBacklog()
 	p.mu.Unlock()
 	co.fetcher.Pause(p)
 }

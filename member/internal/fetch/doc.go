@@ -6,7 +6,7 @@
 //
 // A [Fetcher] lives as long as the client, and a [Poller] for one run of the member. Each partition holds
 // a [Cursor], which says where kgo fetches it. The poller pauses briefly while its records only queue behind
-// slow calls; see pace. A member that is behind pauses partitions before kgo fetches them again; see pollAllButLast.
+// slow calls; see pace. A member that is behind pauses partitions before kgo fetches them again; see Fetcher.poll.
 //
 // Offsets are set only between two polls, when all polled records are queued. That cancels the fetches
 // from all brokers, so apart from a seek it happens in only two cases:

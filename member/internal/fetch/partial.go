@@ -2,26 +2,44 @@ package fetch
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/internal/kgox"
 )
 
 // kgo sends a broker's next fetch as soon as the last record of its response is polled. If a partition is paused
 // after that, kgo downloads its records and discards them. So a member that is behind polls the last record only after
 // it has paused the full partitions. If that record's partition is among them, one batch is fetched again.
+// Of several responses that wait together, only the last is held back.
 
-// pollAllButLast waits for records, and returns them. Unless there is only one, it leaves the last in kgo.
-func pollAllButLast(ctx context.Context, client *kgo.Client) (fetches kgo.Fetches, partial bool) {
+// poll waits for records, and returns them. partial means that it has left the last one in kgo.
+func (f *Fetcher) poll(ctx context.Context) (fetches kgo.Fetches, partial bool) {
+	client := f.cfg.Client
+	if !f.cfg.Buffer.ExpectsLongPauses() {
+		return client.PollFetches(ctx), false
+	}
 	fetches = client.PollRecords(ctx, 1)
 	if fetches.Empty() {
 		return fetches, false
 	}
-	left := int(client.BufferedFetchRecords())
-	if left > 1 {
-		fetches = join(fetches, pollBuffered(client, left-1))
+	rest := int(client.BufferedFetchRecords())
+	partial = rest > 0 && f.cfg.Buffer.IsBehind() && f.cfg.Buffer.ExpectsLongPauses() // handlers may have caught up
+	if partial {
+		rest--
 	}
-	return fetches, left > 0
+	if rest > 0 {
+		fetches = join(fetches, pollBuffered(client, rest))
+	}
+	return fetches, partial
+}
+
+// repeats reports whether the poll has had the partition's error already. kgo returns it with each part of the records.
+func (r *pollResult) repeats(tp kgox.TopicPartition, polled *kgo.FetchPartition) bool {
+	isSame := func(e failure) bool { return kgox.TP(e.Topic, e.Partition) == tp && errors.Is(e.Err, polled.Err) }
+	return len(polled.Records) > 0 && slices.ContainsFunc(r.failures, isSame)
 }
 
 // pollBuffered returns up to n records without waiting. n must be positive.
