@@ -86,7 +86,7 @@ func (a *Account) supply() supply {
 	switch last := a.gauge.last; {
 	case last.Backlog == 0:
 		return caughtUp
-	case a.bytes <= max(a.buffer.limit(false)/2, 2*last.Call):
+	case a.bytes <= max(a.buffer.backlogShare()/2, 2*last.Call):
 		return low
 	}
 	return stocked

@@ -76,6 +76,9 @@ func (p *peak[T]) get() T {
 // smaller fetches would make smaller calls.
 func (b *Buffer) FollowDemand(on bool) { b.demand.followed.Store(on) }
 
+// backlogShare is the share of a partition with a backlog. If these are few, they borrow half the buffer.
+func (b *Buffer) backlogShare() int64 { return max(b.Share(), b.size/2/max(b.demand.backlogs(), 1)) }
+
 // checkBehind is called when a response arrives. Once that is queued, even fast handlers seem to be behind.
 func (b *Buffer) checkBehind() {
 	if isBehind(b.queued.Load(), b.size) {
@@ -95,12 +98,10 @@ func (b *Buffer) IsBehind() bool { return isBehind(b.queued.Load(), b.size) || b
 // fetchBytes returns how much memory one fetch should bring for each partition. limited is false while the member
 // keeps up.
 func (b *Buffer) fetchBytes() (bytes int64, limited bool) {
-	backlogs := b.demand.backlogs()
-	if backlogs == 0 {
+	if b.demand.backlogs() == 0 {
 		return b.share.Load() / fetchesPerShare, b.queued.Load() > b.size/2
 	}
-	room := max(b.share.Load(), b.size/2/backlogs) // they borrow from the other partitions
-	return max(b.demand.fetchBytes.get(), room/fetchesPerShare), b.IsBehind()
+	return max(b.demand.fetchBytes.get(), b.backlogShare()/fetchesPerShare), b.IsBehind()
 }
 
 // ExpectsLongPauses reports whether a partition that a poll fills will still be full when the next response arrives.
