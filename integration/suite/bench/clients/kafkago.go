@@ -12,7 +12,7 @@ func consumeWithKafkaGo(j *job) error {
 	reader := kafka.NewReader(kafka.ReaderConfig{Brokers: []string{j.broker}, GroupID: j.group, Topic: j.topic, MaxBytes: 10e6, CommitInterval: commitInterval})
 	writer := &kafka.Writer{
 		Addr: kafka.TCP(j.broker), Topic: j.output, Balancer: new(kafka.Hash), RequiredAcks: kafka.RequireAll,
-		Async: true, BatchTimeout: linger, BatchSize: 10_000,
+		Async: true, BatchTimeout: linger,
 		Completion: func(written []kafka.Message, err error) {
 			must(err)
 			j.handle(len(written))
