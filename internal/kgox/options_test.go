@@ -88,6 +88,7 @@ func options() map[string]option {
 		"ProducerLinger":            is(kgo.ProducerLinger(d), "time.Duration", d),
 		"FetchMaxWait":              is(kgo.FetchMaxWait(d), "time.Duration", d),
 		"MaxBufferedBytes":          is(kgo.MaxBufferedBytes(7<<20), "int64", int64(7<<20)),
+		"FetchMinBytes":             is(kgo.FetchMinBytes(7<<10), "int32", int32(7<<10)),
 		"GroupProtocol":             is(kgo.GroupProtocol("p"), "string", "p"),
 		"HeartbeatInterval":         is(kgo.HeartbeatInterval(d), "time.Duration", d),
 		"InstanceID":                is(kgo.InstanceID("i"), "string", "i"),
