@@ -3,6 +3,7 @@ package prom_test
 import (
 	"context"
 	"errors"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -98,5 +99,27 @@ func TestCountersBeginAtZero(t *testing.T) {
 		if !zero[series] {
 			t.Errorf("got no zero series for %s, want one", series)
 		}
+	}
+}
+
+func TestEachScrapeHasTheCallsOfAllPartitionsOnce(t *testing.T) {
+	metrics, registry := prom.New("g"), prometheus.NewPedanticRegistry()
+	registry.MustRegister(metrics)
+	var workers sync.WaitGroup
+	for partition := range int32(40) {
+		workers.Go(func() {
+			for range 300 {
+				_, done := metrics.Monitor(t.Context(), []*kgo.Record{{Topic: "orders", Partition: partition, Timestamp: time.Now()}})
+				done(member.HandlerCall{Outcome: member.OutcomeHandled, Handled: 1, Took: 2 * time.Second})
+			}
+		})
+	}
+	workers.Wait()
+	for range 2 {
+		awaitSeries(t, serve(t, promhttp.HandlerFor(registry, promhttp.HandlerOpts{})),
+			`groupkit_handler_records_total{group="g",outcome="handled",topic="orders"} 12000`,
+			`groupkit_handler_wait_seconds_count{group="g",topic="orders"} 12000`,
+			`groupkit_handler_duration_seconds_sum{group="g",outcome="handled",topic="orders"} 24000`,
+		)
 	}
 }

@@ -95,7 +95,7 @@ type Metrics struct {
 	handled *prometheus.HistogramVec
 	records *prometheus.CounterVec
 	retries *prometheus.CounterVec
-	topics  sync.Map // a *topicSeries for each topic that has had a call
+	topics  sync.Map // a *topicShards for each topic that has had a call
 
 	attempted context.Context // context.Background with the mark of a first attempt
 
@@ -251,6 +251,7 @@ func (m *Metrics) counters() []prometheus.Collector {
 
 // Collect implements prometheus.Collector.
 func (m *Metrics) Collect(to chan<- prometheus.Metric) {
+	m.flushShards()
 	for _, c := range m.counters() {
 		c.Collect(to)
 	}

@@ -13,79 +13,139 @@ import (
 
 // Monitor records a handler call; append it to member.Config.Monitors.
 func (m *Metrics) Monitor(ctx context.Context, records []*kgo.Record) (context.Context, func(member.HandlerCall)) {
-	series := m.seriesOf(records[0].Topic)
+	shard := m.shardOf(records[0])
 	if ctx.Value(attemptedKey{m}) != nil {
-		return ctx, series.done
+		return ctx, shard.done
 	}
-	series.observeWaits(records)
+	shard.observeWaits(records)
 	if ctx == context.Background() {
-		return m.attempted, series.done
+		return m.attempted, shard.done
 	}
-	return context.WithValue(ctx, attemptedKey{m}, true), series.done
+	return context.WithValue(ctx, attemptedKey{m}, true), shard.done
 }
 
 // attemptedKey is the context key that marks retries: they get the context of the first attempt.
 type attemptedKey struct{ by *Metrics }
 
-// topicSeries holds the series that every record updates. Looking them up by label would cost more than
-// consuming a small record.
-type topicSeries struct {
+const (
+	shardsPerTopic = 16
+	// maxUnflushed is the number of observations that a shard holds for each histogram.
+	maxUnflushed = 128
+)
+
+// A shard collects the observations that every record causes, for some partitions of a topic. It adds them to the
+// series in bulk, and before each scrape. Updating a series that all processors share costs more than consuming
+// a small record.
+type shard struct {
 	metrics *Metrics
 	topic   string
-
-	waited  prometheus.Observer
-	took    func() prometheus.Observer // of successful calls; the first one creates the series
-	handled prometheus.Counter
 	done    func(member.HandlerCall) // observeCall, allocated once
+
+	mu      sync.Mutex
+	waits   []float64 // seconds
+	took    []float64 // seconds, by successful calls
+	handled int       // records
+
+	_ [64]byte // keeps the next shard out of the cache line
 }
 
-func (m *Metrics) seriesOf(topic string) *topicSeries {
-	series, known := m.topics.Load(topic)
+type topicShards [shardsPerTopic]shard
+
+func (m *Metrics) shardOf(record *kgo.Record) *shard {
+	shards, known := m.topics.Load(record.Topic)
 	if !known {
-		series, _ = m.topics.LoadOrStore(topic, m.newSeries(topic))
+		shards, _ = m.topics.LoadOrStore(record.Topic, m.newShards(record.Topic))
 	}
-	return series.(*topicSeries)
+	return &shards.(*topicShards)[uint(record.Partition)%shardsPerTopic]
 }
 
-func (m *Metrics) newSeries(topic string) *topicSeries {
-	const handled = string(member.OutcomeHandled)
+func (m *Metrics) newShards(topic string) *topicShards {
 	m.topicAtZero(topic)
-	s := &topicSeries{
-		metrics: m,
-		topic:   topic,
-		waited:  m.waited.WithLabelValues(topic),
-		took:    sync.OnceValue(func() prometheus.Observer { return m.handled.WithLabelValues(topic, handled) }),
-		handled: m.records.WithLabelValues(topic, handled),
+	m.waited.WithLabelValues(topic)
+	shards := new(topicShards)
+	for i := range shards {
+		s := &shards[i]
+		s.metrics = m
+		s.topic = topic
+		s.done = s.observeCall
 	}
-	s.done = s.observeCall
-	return s
+	return shards
 }
 
-// observeWaits omits records without a timestamp, and retried or replayed records, which keep their
-// original timestamp.
-func (s *topicSeries) observeWaits(records []*kgo.Record) {
-	now := time.Now()
-	for _, r := range records {
-		if r.Partition >= 0 && r.Timestamp.UnixMilli() > 0 {
-			s.waited.Observe(max(0, now.Sub(r.Timestamp).Seconds()))
+func (m *Metrics) flushShards() {
+	for _, shards := range m.topics.Range {
+		for i := range shardsPerTopic {
+			shards.(*topicShards)[i].flush()
 		}
 	}
 }
 
-func (s *topicSeries) observeCall(call member.HandlerCall) {
-	if call.Handled > 0 {
-		s.handled.Add(float64(call.Handled))
+// observeWaits omits records without a timestamp, and retried or replayed records, which keep their
+// original timestamp.
+func (s *shard) observeWaits(records []*kgo.Record) {
+	now := time.Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range records {
+		if r.Partition >= 0 && r.Timestamp.UnixMilli() > 0 {
+			s.waits = append(s.waits, max(0, now.Sub(r.Timestamp).Seconds()))
+		}
+		if len(s.waits) == maxUnflushed {
+			s.flushLocked()
+		}
 	}
-	if call.Outcome == member.OutcomeHandled {
-		s.took().Observe(call.Took.Seconds())
+}
+
+func (s *shard) observeCall(call member.HandlerCall) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.handled += call.Handled
+	if call.Outcome != member.OutcomeHandled {
+		s.metrics.observeFailure(s.topic, call)
 		return
 	}
+	s.took = append(s.took, call.Took.Seconds())
+	if len(s.took) == maxUnflushed {
+		s.flushLocked()
+	}
+}
+
+func (s *shard) flush() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.flushLocked()
+}
+
+func (s *shard) flushLocked() {
+	const handled = string(member.OutcomeHandled)
 	m := s.metrics
-	m.handled.WithLabelValues(s.topic, string(call.Outcome)).Observe(call.Took.Seconds())
+	observeAll(s.waits, m.waited, s.topic)
+	observeAll(s.took, m.handled, s.topic, handled)
+	if s.handled > 0 {
+		m.records.WithLabelValues(s.topic, handled).Add(float64(s.handled))
+	}
+	s.waits = s.waits[:0]
+	s.took = s.took[:0]
+	s.handled = 0
+}
+
+// observeAll creates the series only if there are values.
+func observeAll(values []float64, histograms *prometheus.HistogramVec, labels ...string) {
+	if len(values) == 0 {
+		return
+	}
+	series := histograms.WithLabelValues(labels...)
+	for _, value := range values {
+		series.Observe(value)
+	}
+}
+
+func (m *Metrics) observeFailure(topic string, call member.HandlerCall) {
+	m.handled.WithLabelValues(topic, string(call.Outcome)).Observe(call.Took.Seconds())
 	switch call.Outcome {
 	case member.OutcomeSkipped, member.OutcomeDeadLettered:
-		m.records.WithLabelValues(s.topic, string(call.Outcome)).Add(float64(call.Left))
+		m.records.WithLabelValues(topic, string(call.Outcome)).Add(float64(call.Left))
 	case member.OutcomeRetried:
-		m.retries.WithLabelValues(s.topic).Add(float64(call.Left))
+		m.retries.WithLabelValues(topic).Add(float64(call.Left))
 	}
 }

@@ -22,11 +22,11 @@ type Board struct {
 	// Log, if set, receives the faults that the board itself detects.
 	Log func(message string, err error)
 
-	entering [sourceCount]atomic.Pointer[Calls] // which new calls join
+	entering [sourceCount]atomic.Pointer[window] // which new calls join
 
 	mu      sync.Mutex
 	faults  [sourceCount]fault
-	overdue [sourceCount][]*Calls
+	overdue [sourceCount][]*window
 }
 
 type fault struct {

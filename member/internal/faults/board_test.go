@@ -61,7 +61,7 @@ func TestEnterFindsOneHungCallAmongOverlappingOnes(t *testing.T) {
 			}
 		}
 		overlap(false)
-		hung := b.Enter(Monitor)
+		hung := b.EnterFor(Monitor, -1) // the partition of a retried record
 		wantFaultAfter(t, b, time.Minute, true)
 		overlap(true)
 		hung.Exit()

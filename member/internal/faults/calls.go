@@ -14,28 +14,45 @@ const (
 	hangTimeout = 50 * time.Second
 )
 
-// Calls counts the running calls of a source that began at about the same time. Some sources are called for each
-// record, so a timer per call would cost too much.
-type Calls struct{ running atomic.Int64 }
+// A window counts the running calls of a source that began at about the same time. Some sources are called for each
+// record, so a timer per call would cost too much, and so would one counter for all processors.
+type window [16]Calls
+
+func (w *window) haveReturned() bool {
+	for i := range w {
+		if w[i].running.Load() > 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// Calls counts running calls.
+type Calls struct {
+	running atomic.Int64
+	_       [56]byte // fills a cache line
+}
 
 // Exit ends a call.
 func (c *Calls) Exit() { c.running.Add(-1) }
 
-func (c *Calls) haveReturned() bool { return c.running.Load() == 0 }
-
 // Enter begins a call of user code, which is a fault from about a minute later until Exit.
-func (b *Board) Enter(source Source) *Calls {
-	calls := b.entering[source].Load()
-	if calls == nil {
-		calls = b.openWindow(source)
+func (b *Board) Enter(source Source) *Calls { return b.EnterFor(source, 0) }
+
+// EnterFor is like Enter, but faster if the goroutines of several partitions call it for each record.
+func (b *Board) EnterFor(source Source, partition int32) *Calls {
+	w := b.entering[source].Load()
+	if w == nil {
+		w = b.openWindow(source)
 	}
+	calls := &w[uint(partition)%uint(len(w))]
 	calls.running.Add(1)
 	return calls
 }
 
 // openWindow may run concurrently for one source. Each result is checked on its own.
-func (b *Board) openWindow(source Source) *Calls {
-	calls := new(Calls)
+func (b *Board) openWindow(source Source) *window {
+	calls := new(window)
 	b.entering[source].Store(calls)
 	time.AfterFunc(callWindow, func() {
 		b.entering[source].CompareAndSwap(calls, nil)
@@ -44,7 +61,7 @@ func (b *Board) openWindow(source Source) *Calls {
 	return calls
 }
 
-func (b *Board) check(source Source, calls *Calls) {
+func (b *Board) check(source Source, calls *window) {
 	b.mu.Lock()
 	wasHung := b.hangLocked(source) != nil
 	b.overdue[source] = append(b.overdue[source], calls)
@@ -57,7 +74,7 @@ func (b *Board) check(source Source, calls *Calls) {
 
 // hangLocked returns an error if an overdue call of the source is still running.
 func (b *Board) hangLocked(source Source) error {
-	b.overdue[source] = slices.DeleteFunc(b.overdue[source], (*Calls).haveReturned)
+	b.overdue[source] = slices.DeleteFunc(b.overdue[source], (*window).haveReturned)
 	if len(b.overdue[source]) == 0 {
 		return nil
 	}

@@ -28,9 +28,9 @@ type Func func(ctx context.Context, records []*kgo.Record) (values context.Conte
 // without an allocation per record.
 type Reporter interface{ Report(Call) }
 
-func (set *Set) guard(call func()) {
+func (set *Set) guard(partition int32, call func()) {
 	if set.Faults != nil {
-		defer set.Faults.Enter(faults.Monitor).Exit()
+		defer set.Faults.EnterFor(faults.Monitor, partition).Exit()
 	}
 	defer func() {
 		if p := recover(); p != nil {
@@ -79,13 +79,14 @@ type Span struct {
 
 // A report is what the monitors have seen of a span's last call.
 type report struct {
-	open   bool // its outcome is not reported yet
-	call   Call
-	first  int64         // offset of its first record
-	began  time.Duration // since epoch
-	epoch  time.Time     // time.Since reads one clock, and time.Now two
-	done   []Reporter
-	values context.Context // as the monitors returned it
+	open      bool // its outcome is not reported yet
+	call      Call
+	partition int32
+	first     int64         // offset of its first record
+	began     time.Duration // since epoch
+	epoch     time.Time     // time.Since reads one clock, and time.Now two
+	done      []Reporter
+	values    context.Context // as the monitors returned it
 }
 
 // NewSpan returns a span, or nil if set is nil. each is true if member.Each created the handler.
@@ -148,8 +149,9 @@ func (s *Span) begin(records []*kgo.Record) {
 		given = callstate.Values(records)
 	}
 	s.done = s.done[:0]
+	s.partition = records[0].Partition
 	for _, monitor := range s.set.Funcs {
-		s.set.guard(func() {
+		s.set.guard(s.partition, func() {
 			values, done := monitor(given, lend(records))
 			if values != nil {
 				given = values
@@ -280,7 +282,7 @@ func (s *Span) end(outcome Outcome, continued bool) {
 	s.open = false
 	s.call.Outcome, s.call.Continued = outcome, continued
 	for _, done := range slices.Backward(s.done) {
-		s.set.guard(func() { done.Report(s.call) })
+		s.set.guard(s.partition, func() { done.Report(s.call) })
 	}
 	if !continued {
 		s.values = nil
