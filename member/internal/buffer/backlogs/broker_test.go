@@ -84,7 +84,7 @@ func (b *broker) fetch(req *kmsg.FetchRequest) kmsg.Response {
 		return resp
 	}
 	b.updateSession(req)
-	b.awaitRecords(time.Duration(req.MaxWaitMillis) * time.Millisecond)
+	b.awaitRecords(int(req.MinBytes), time.Duration(req.MaxWaitMillis)*time.Millisecond)
 
 	topic := kmsg.FetchResponseTopic{TopicID: b.topicID}
 	var waiting, served []kmsg.FetchRequestTopicPartition
@@ -132,11 +132,32 @@ func (b *broker) updateSession(req *kmsg.FetchRequest) {
 	}
 }
 
-func (b *broker) awaitRecords(wait time.Duration) {
-	for _, p := range b.session {
-		if unread := b.logs[p.Partition].from(p.FetchOffset); len(unread) > 0 {
-			wait = min(wait, time.Until(unread[0].written))
+func (b *broker) awaitRecords(minBytes int, wait time.Duration) {
+	deadline := time.Now().Add(wait)
+	for b.available() < minBytes && time.Now().Before(deadline) {
+		wait = time.Until(deadline)
+		for _, p := range b.session {
+			all := b.logs[p.Partition]
+			if written := len(all.until(time.Now())); written < len(all) {
+				wait = min(wait, time.Until(all[written].written))
+			}
 		}
+		time.Sleep(wait)
 	}
-	time.Sleep(wait)
+}
+
+// available returns the bytes that count toward a fetch's minimum.
+func (b *broker) available() (total int) {
+	for _, p := range b.session {
+		limit := int(p.PartitionMaxBytes)
+		bytes := 0
+		for _, e := range b.logs[p.Partition].until(time.Now()).from(p.FetchOffset) {
+			bytes = min(bytes+len(e.batch), limit)
+			if bytes == limit {
+				break
+			}
+		}
+		total += bytes
+	}
+	return total
 }

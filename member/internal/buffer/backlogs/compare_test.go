@@ -44,6 +44,8 @@ func (m measure) sorted(results []result) []float64 {
 	return values
 }
 
+func (m measure) median(results []result) float64 { return m.sorted(results)[len(results)/2] }
+
 // A comparison has results of the release and of the checkout.
 type comparison struct{ before, after []result }
 
@@ -52,14 +54,14 @@ func (c *comparison) add(before, after result) {
 	c.after = append(c.after, after)
 }
 
-// worse describes the measures in which every run of a workload is worse than every run with the release.
+// worse describes the measures whose median is worse than with the release.
 func (c *comparison) worse(w workload) (found []string) {
 	for _, m := range measures {
 		if m.name == "fetches" && !w.keepsUp() {
 			continue
 		}
-		before := slices.Max(m.sorted(c.before))
-		after := slices.Min(m.sorted(c.after))
+		before := m.median(c.before)
+		after := m.median(c.after)
 		if after > before*m.factor+m.slack {
 			found = append(found, fmt.Sprintf("%s %.4g → %.4g", m.name, before, after))
 		}
@@ -85,8 +87,8 @@ func TestCompare(t *testing.T) {
 	if *release == "" {
 		t.Skip("compare.sh runs this test")
 	}
-	const mostRuns = 4 // a seed determines neither the jitter nor the order of goroutines
-	var keepingUp, wholeFetches, smallBatches, largeBatches comparison
+	const mostRuns = 9 // a seed determines neither the jitter nor the order of goroutines
+	var keepingUp, wholeFetches, ownLimits, smallBatches, largeBatches comparison
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		w := drawWorkload(seed)
 		var runs comparison
@@ -103,6 +105,8 @@ func TestCompare(t *testing.T) {
 			class = &keepingUp
 		case w.style.takesWholeFetches():
 			class = &wholeFetches
+		case w.limits != userLimits{}:
+			class = &ownLimits
 		case w.batchFits():
 			class = &smallBatches
 		}
@@ -111,6 +115,7 @@ func TestCompare(t *testing.T) {
 	smallBatches.print("A batch fits in a share")
 	largeBatches.print("A batch exceeds a share")
 	wholeFetches.print("Calls take whole fetches")
+	ownLimits.print("The user has set fetch limits")
 	keepingUp.print("The member keeps up")
 }
 

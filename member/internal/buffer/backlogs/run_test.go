@@ -18,6 +18,9 @@ import (
 	"github.com/groupkit/groupkit/member/transact"
 )
 
+// ackTime is how long deferred work takes, like a write with a linger.
+const ackTime = 20 * time.Millisecond
+
 // A result is what it cost to drain a workload.
 type result struct {
 	Fetched      float64       // bytes, per byte of the busy partitions
@@ -40,7 +43,7 @@ type run struct {
 	member      *member.Member
 	created     chan struct{} // closed when member is set
 	drained     chan struct{}
-	unpolled    atomic.Bool // a response has arrived since the last poll
+	polling     atomic.Bool // a poll has begun, and has had no record yet
 
 	mu            sync.Mutex
 	result        result
@@ -105,6 +108,12 @@ func serve(t *testing.T, w workload, logs []log) (*kafkatest.Cluster, *greynet.L
 func (r *run) start(client []kgo.Opt) {
 	cfg := member.Config{Group: "g", Topics: []string{"in"}, Client: client, BufferBytes: int64(r.bufferBytes)}
 	cfg.Logger = slog.New(slog.DiscardHandler)
+	if bytes := r.limits.minBytes; bytes > 0 {
+		cfg.Client = append(cfg.Client, kgo.FetchMinBytes(bytes))
+	}
+	if bytes := r.limits.partitionBytes; bytes > 0 {
+		cfg.Client = append(cfg.Client, kgo.FetchMaxPartitionBytes(bytes))
+	}
 	switch r.style {
 	case byKey:
 		cfg.Order = member.ByKey
@@ -132,6 +141,12 @@ func (r *run) consume(ctx context.Context) error {
 	switch r.style {
 	case each, byKey:
 		return r.member.RunUntil(ctx, member.Each(r.handleOne))
+	case deferring:
+		return r.member.RunUntil(ctx, member.Each(func(ctx context.Context, record *kgo.Record) error {
+			ack := member.Defer(ctx)
+			defer time.AfterFunc(ackTime, func() { ack.Done(nil) })
+			return r.handleOne(ctx, record)
+		}))
 	case sink:
 		return r.member.RunUntil(ctx, member.Sink(member.SinkConfig{MaxRecords: r.maxBatch}, r.Handle))
 	case stateful:
@@ -196,7 +211,10 @@ func (r *run) finishLocked(partition int32, offset int64) {
 	}
 	r.next[partition] = offset + 1
 	if r.isQuiet(partition) {
-		r.result.QuietWait = max(r.result.QuietWait, time.Since(r.logs[partition][offset].written))
+		inLastWrite := r.style == sink && r.left < int64(r.maxBatch) // which waits to fill, whatever was fetched
+		if !inLastWrite {
+			r.result.QuietWait = max(r.result.QuietWait, time.Since(r.logs[partition][offset].written))
+		}
 		return
 	}
 	r.left--
@@ -223,15 +241,16 @@ func (r *run) OnBrokerRead(_ kgo.BrokerMetadata, key int16, bytes int, _, _ time
 func (r *run) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, _ int32, m kgo.FetchBatchMetrics) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.unpolled.Store(true)
 	r.decoded += m.NumRecords
 	r.held += m.NumRecords
 	r.result.Buffered = max(r.result.Buffered, float64(r.held)/float64(r.recordsPerBuffer()))
 }
 
+func (r *run) OnPollStart(context.Context) { r.polling.Store(true) }
+
 // OnFetchRecordUnbuffered lets kgo send its next fetch before a poll returns, as it does with an idle processor.
 func (r *run) OnFetchRecordUnbuffered(_ *kgo.Record, polled bool) {
-	if polled && r.unpolled.Swap(false) {
+	if polled && r.polling.Swap(false) {
 		time.Sleep(time.Nanosecond)
 	}
 }

@@ -20,6 +20,7 @@ type style string
 
 const (
 	each       style = "Each"
+	deferring  style = "Defer"
 	byKey      style = "ByKey"
 	sink       style = "Sink"
 	maxBatch   style = "MaxBatch"
@@ -40,6 +41,9 @@ const (
 	live    arrival = "live"       // at a third of the handlers' speed
 )
 
+// userLimits are kgo.FetchMinBytes and kgo.FetchMaxPartitionBytes, or 0 if they are not set.
+type userLimits struct{ minBytes, partitionBytes int32 }
+
 // A workload is a topic and the member that drains it. The busy partitions come first, then the hung and the quiet one.
 type workload struct {
 	brokers     int
@@ -55,6 +59,8 @@ type workload struct {
 	recordBytes int
 	batchBytes  int // at most, before compression
 	ratio       int // of compression
+
+	limits userLimits
 
 	style     style
 	maxBatch  int           // for the styles maxBatch and sink
@@ -85,6 +91,12 @@ func drawWorkload(seed int) workload {
 		perBuffer:   pick(r, 0, 100*ms, 300*ms, 1000*ms, 3000*ms, 10_000*ms),
 		spread:      pick(r, 1, 1.2, 4),
 	}
+	if w.style == each {
+		w.style = pick(r, each, each, each, deferring)
+	}
+	if r.IntN(10) == 0 {
+		w.limits = pick(r, userLimits{minBytes: 64 * KiB}, userLimits{minBytes: MiB}, userLimits{partitionBytes: 128 * KiB}, userLimits{partitionBytes: MiB})
+	}
 	// These limits keep a run short.
 	w.bufferBytes = min(w.bufferBytes, w.ratio*8*MiB)
 	if w.arrival == live {
@@ -97,9 +109,9 @@ func drawWorkload(seed int) workload {
 }
 
 func (w workload) String() string {
-	return fmt.Sprintf("%s/%d %v ×%v, %d×%d MiB %s, %d partitions (skew %v, hung %t, quiet %t), %d brokers at %v, %d KiB in %d KiB ÷%d",
+	return fmt.Sprintf("%s/%d %v ×%v, %d×%d MiB %s, %d partitions (skew %v, hung %t, quiet %t), %d brokers at %v, %d KiB in %d KiB ÷%d, limits %v",
 		w.style, w.maxBatch, w.perBuffer, w.spread, w.buffers, w.bufferBytes/MiB, w.arrival, w.busy, w.skew, w.hung, w.quiet,
-		w.brokers, w.roundTrip, w.recordBytes/KiB, w.batchBytes/KiB, w.ratio)
+		w.brokers, w.roundTrip, w.recordBytes/KiB, w.batchBytes/KiB, w.ratio, w.limits)
 }
 
 func (w workload) partitions() int {
