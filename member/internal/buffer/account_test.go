@@ -22,8 +22,8 @@ func TestCopyingBeginsWhenResponsesWasteMemory(t *testing.T) {
 		want             bool
 	}{
 		"a small response":   {32, 1, false},
-		"mostly waste":       {49, 16, true},
-		"mostly needed":      {80, 48, false},
+		"mostly waste":       {33, 16, true},
+		"mostly needed":      {80, 64, false},
 		"needed, but a risk": {97, 97, true},
 	} {
 		b := New(64)

@@ -101,7 +101,7 @@ func (b *Buffer) fetchBytes() (bytes int64, limited bool) {
 	if b.demand.backlogs() == 0 {
 		return b.share.Load() / fetchesPerShare, b.queued.Load() > b.size/2
 	}
-	return max(b.demand.fetchBytes.get(), b.backlogShare()/fetchesPerShare), b.IsBehind()
+	return max(b.demand.fetchBytes.get(), b.backlogShare()/fetchesPerShare), b.demand.wasBehind()
 }
 
 // ExpectsLongPauses reports whether a partition that a poll fills will still be full when the next response arrives.

@@ -139,8 +139,33 @@ func TestDemandSizedArrivalsAreNotTrimmed(t *testing.T) {
 	b, account := following()
 	account.Allocate(1, 4*shareBytes, nil)
 	r := b.NewResponse()
-	got := [...]bool{r.MayOvershoot(shareBytes/2, false), r.MayOvershoot(shareBytes, false), r.MayOvershoot(1, true)}
+	got := [...]bool{r.MayOvershoot(shareBytes/4, false), r.MayOvershoot(shareBytes/2, false), r.MayOvershoot(1, true)}
 	if want := [...]bool{true, false, false}; got != want {
 		t.Errorf("got %v for small, large and blocked arrivals, want %v", got, want)
 	}
+}
+
+func TestDemandIgnoresRecordsThatHaveJustArrived(t *testing.T) {
+	b, account := following()
+	b.checkBehind()
+	receive(account, Arrival{Bytes: shareBytes, Backlog: shareBytes})
+	if _, limited := b.fetchBytes(); limited {
+		t.Error("got a limit before the handler had any time, want none until the next response")
+	}
+}
+
+func TestDemandExceedsAShareOnlyWhileTheBufferHasRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, fast := following()
+		arrival := Arrival{Bytes: shareBytes * 3 / 2, Backlog: shareBytes}
+		receive(fast, arrival).Drop(1)
+		receive(fast, arrival)
+		if fast.IsFull(false) {
+			t.Error("got a pause with room in the buffer, want none")
+		}
+		receive(new(b.NewAccount()), Arrival{Bytes: shareBytes / 2})
+		if !fast.IsFull(false) {
+			t.Error("got no pause with a full buffer, want one")
+		}
+	})
 }
