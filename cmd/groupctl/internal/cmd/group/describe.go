@@ -77,7 +77,8 @@ A group with member.Config.AutoBalance also shows its measured load:
 
 Needs DESCRIBE on each group and its topics. A precise AGE also needs READ on the topics, and
 LOST-IN needs DESCRIBE_CONFIGS. The leader and generation of a classic group need DESCRIBE
-and READ on __consumer_offsets. A groupkit leader with Announce is shown without them.`,
+and READ on __consumer_offsets. A groupkit leader with Announce is shown without them.
+BLOCKED-BY needs READ on the topic and DESCRIBE on the transactional id.`,
 		Example: `  groupctl -b localhost:9092 group describe orders
   groupctl -b localhost:9092 group describe orders --partitions
   groupctl -b localhost:9092 group describe orders --max-lag 10000 --max-age 5m
