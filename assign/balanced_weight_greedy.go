@@ -282,7 +282,7 @@ func (r *receivers) lowerPenalty(rank int32, lightest heapEntry) heapEntry {
 		return lightest
 	}
 	// A full scan per unit would be quadratic, so sample the top of the heap, and two places that vary by unit.
-	// Members there can have any load, so they may be at most two such units ahead of the lightest.
+	// Members at those two places can have any load, so accept only those within two such units of the lightest.
 	members := lightest.heap.members
 	similarLoad := min(s.evenShare, s.load(lightest.member(), 3*weight))
 	samples := [...]struct {

@@ -231,7 +231,7 @@ func (p *Policy) Check(g assign.Group) (*Proposal, []Oversized) {
 	return proposal, oversized
 }
 
-// risk returns the utilization at which records wait about twice as long as in a balanced group.
+// risk returns the utilization at which records wait markedly longer than in a balanced group.
 //
 // The time in a queue grows as 1 / (1 − utilization). A member that uses a part x of the mean's headroom therefore
 // takes 1 / (1 − x) times as long, or 1.7 times for x = 0.4. Bursts need headroom of their own, so they halve x,

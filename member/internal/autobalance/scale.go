@@ -241,8 +241,8 @@ func (s *Scaler) followSurplus(now time.Time, w workload, n need, size int) {
 }
 
 // grow returns the next size of a group for which size members are too few. More members may not help, so a step
-// adds half of the settled size, and settle judges the result. Only load that a higher rate explains at the usual
-// cost justifies a larger step.
+// adds at most half of the settled size, or two members if that is more, and settle judges the result. Only load
+// that a higher rate explains at the usual cost justifies a larger step.
 func (s *Scaler) grow(w workload, n need, size int) int {
 	t := &s.term
 	most := s.state.Members + max(2, s.state.Members/2)

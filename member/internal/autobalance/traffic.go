@@ -53,7 +53,7 @@ type traffic struct {
 	product, predicted, actual, checks float64
 
 	windowAt float64 // when the current window began
-	// The number of recent windows, the sum and maximum of their volatilities, and the variance of that sum.
+	// The number of recent windows, the sum and maximum of their volatilities, and half the variance of that sum.
 	windows, sum, peak, variance float64
 }
 
@@ -76,7 +76,7 @@ func (t *traffic) endWindow(parts []partition, now float64) {
 			chance := a/total + b/previous
 			change = change + square(a-b) - chance
 			size += (a*a + b*b) / 2
-			variance += square(chance) // a squared error varies by about as much as its mean
+			variance += square(chance) // half that of a squared normal error, 2 × chance²
 		}
 		h.previous = h.window
 		h.window = 0
@@ -104,7 +104,7 @@ func (t *traffic) relativeError() float64 {
 	return t.total.Error() / t.total.Value()
 }
 
-// volatility returns the mean of the windows, less one standard error. Given enough windows, it leaves out the
+// volatility returns the mean of the windows, less 0.7 standard errors. Given enough windows, it leaves out the
 // highest, because traffic may shift once.
 func (t *traffic) volatility() float64 {
 	if t.windows > 4 {
