@@ -56,3 +56,12 @@ func ExplainRecordTimeout(client *kgo.Client, r *kgo.Record, produced time.Time,
 	}
 	return fmt.Errorf("%w: %w", err, ErrOldTimestamp)
 }
+
+// PayloadOf returns the bytes in a record's key, value and headers.
+func PayloadOf(r *kgo.Record) int64 {
+	n := len(r.Key) + len(r.Value)
+	for i := range r.Headers {
+		n += len(r.Headers[i].Key) + len(r.Headers[i].Value)
+	}
+	return int64(n)
+}

@@ -6,6 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/internal/kgox"
 )
 
 // RejectionAdvice says how a topic would accept a record that the brokers have rejected. It is empty for other errors.
@@ -30,7 +32,7 @@ func ExplainRejection(client *kgo.Client, r *kgo.Record, err error) error {
 	if errors.Is(err, kerr.MessageTooLarge) {
 		maxBuffered, _ := client.OptValue(kgo.MaxBufferedBytes).(int64)
 		switch {
-		case maxBuffered > 0 && int64(payloadOf(r)) > maxBuffered:
+		case maxBuffered > 0 && kgox.PayloadOf(r) > maxBuffered:
 			advice = "the record exceeds the client's own limit; raise kgo.MaxBufferedBytes"
 		case exceedsBatch(client, r):
 			advice = "the record exceeds the client's own limit; raise kgo.ProducerBatchMaxBytes, and the topic's max.message.bytes if that is lower"
@@ -47,15 +49,7 @@ func ExplainRejection(client *kgo.Client, r *kgo.Record, err error) error {
 // exceedsBatch reports whether client may reject the record without sending it.
 func exceedsBatch(client *kgo.Client, r *kgo.Record) bool {
 	const batchOverhead, headerOverhead = 128, 10
-	size := batchOverhead + headerOverhead*len(r.Headers) + payloadOf(r)
+	size := batchOverhead + headerOverhead*len(r.Headers) + int(kgox.PayloadOf(r))
 	limit, ok := client.OptValue(kgo.ProducerBatchMaxBytesFn).(func(string) int32)
 	return ok && size > int(limit(r.Topic))
-}
-
-func payloadOf(r *kgo.Record) int {
-	size := len(r.Key) + len(r.Value)
-	for _, h := range r.Headers {
-		size += len(h.Key) + len(h.Value)
-	}
-	return size
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/internal/kgox"
 )
 
 // The approximate size of a record and of a header, without their contents.
@@ -16,18 +18,9 @@ const (
 // wireOverhead is about what a record takes in a fetch in addition to its payload.
 const wireOverhead = 16
 
-// PayloadOf returns the bytes in a record's key, value and headers.
-func PayloadOf(r *kgo.Record) int64 {
-	n := len(r.Key) + len(r.Value)
-	for i := range r.Headers {
-		n += len(r.Headers[i].Key) + len(r.Headers[i].Value)
-	}
-	return int64(n)
-}
-
 // SizeOf returns the memory that a record counts for.
 func SizeOf(r *kgo.Record) int64 {
-	return recordBytes + headerBytes*int64(len(r.Headers)) + PayloadOf(r)
+	return recordBytes + headerBytes*int64(len(r.Headers)) + kgox.PayloadOf(r)
 }
 
 // WireSize estimates the uncompressed size in a fetch of records whose SizeOf adds up to size.
@@ -55,7 +48,7 @@ func Detach(records []*kgo.Record) []*kgo.Record {
 func Copy(records []*kgo.Record) []*kgo.Record {
 	var payload int64
 	for _, r := range records {
-		payload += PayloadOf(r)
+		payload += kgox.PayloadOf(r)
 	}
 	data := make([]byte, 0, payload)
 	clone := func(b []byte) []byte {

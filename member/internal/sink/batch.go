@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/member/internal/buffer"
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/callstate"
 )
 
@@ -37,7 +37,7 @@ func (p *part) prefix(maxRecords int, maxBytes int64) (n int, bytes int64) {
 		return len(p.records), p.bytes
 	}
 	for _, r := range p.records {
-		size := buffer.PayloadOf(r)
+		size := kgox.PayloadOf(r)
 		if n == maxRecords || bytes+size > maxBytes {
 			break
 		}
