@@ -131,7 +131,7 @@ func (r *Response) Crowded() bool { return r.crowded }
 // MayOvershoot reports whether a partition may keep that many bytes, although they exceed its share. The
 // response itself does not count: it is in memory already, and a fast handler frees it soon.
 func (r *Response) MayOvershoot(bytes int64, blocked bool) bool {
-	isSmall := r.buffer.demand.followed.Load() && bytes <= r.buffer.Share()/4
+	isSmall := r.buffer.demand.followed.Load() && bytes <= r.buffer.Share()/2
 	if isSmall && !blocked { // not worth a rewind
 		return true
 	}

@@ -139,7 +139,7 @@ func TestDemandSizedArrivalsAreNotTrimmed(t *testing.T) {
 	b, account := following()
 	account.Allocate(1, 4*shareBytes, nil)
 	r := b.NewResponse()
-	got := [...]bool{r.MayOvershoot(shareBytes/4, false), r.MayOvershoot(shareBytes/2, false), r.MayOvershoot(1, true)}
+	got := [...]bool{r.MayOvershoot(shareBytes/2, false), r.MayOvershoot(shareBytes, false), r.MayOvershoot(1, true)}
 	if want := [...]bool{true, false, false}; got != want {
 		t.Errorf("got %v for small, large and blocked arrivals, want %v", got, want)
 	}
