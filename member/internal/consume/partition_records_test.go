@@ -176,3 +176,38 @@ func TestCallsAreSmallerOrUncopiedOnlyWhereUserCodeCannotTell(t *testing.T) {
 		})
 	}
 }
+
+func TestPartsOfAPollCountTheOffsetsBetweenThem(t *testing.T) {
+	q := newQueue(1 << 40)
+	response := q.buffer.NewResponse()
+	q.add(polled(0, 100), response)
+	q.add(polled(1100, 1101), response)
+	if q.polled != 1101 || q.kept != 101 {
+		t.Errorf("got %d offsets with %d records, want 1101 with 101", q.polled, q.kept)
+	}
+}
+
+func TestPartsOfAPollKeepItsMeanRecordSize(t *testing.T) {
+	q := newQueue(1 << 20)
+	q.buffer.FollowDemand(true)
+	q.queue.maxBatch = 100
+	most, last := polled(0, 100), polled(100, 101)
+	last.Records[0].Value = make([]byte, 20<<10)
+	response := q.buffer.NewResponse()
+	for _, part := range []kgo.FetchPartition{most, last} {
+		part.HighWatermark = 1_000_000
+		q.add(part, response)
+	}
+	if !q.buffer.ExpectsLongPauses() {
+		t.Error("got a demand of over a share after one large record, want that of the small ones")
+	}
+}
+
+func TestPartsOfAPollPauseOnlyBeforeTheNextFetch(t *testing.T) {
+	q := newQueue(100 * buffer.SizeOf(new(kgo.Record)))
+	response := q.buffer.NewResponse()
+	got := [...]bool{q.add(polled(0, 100), response), q.add(polled(100, 101), response), q.push(polled(101, 102))}
+	if want := [...]bool{false, false, true}; got != want {
+		t.Errorf("got the pauses %v for a poll, its last record and the next poll, want %v", got, want)
+	}
+}

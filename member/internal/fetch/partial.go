@@ -13,7 +13,8 @@ import (
 // kgo sends a broker's next fetch as soon as the last record of its response is polled. If a partition is paused
 // after that, kgo downloads its records and discards them. So a member that is behind polls the last record only after
 // it has paused the full partitions. If that record's partition is among them, one batch is fetched again.
-// Of several responses that wait together, only the last is held back.
+// Of several responses that wait together, only the last is held back. None is if they have records of a paused
+// partition, because kgo counts those as buffered but does not return them.
 
 // poll waits for records, and returns them. partial means that it has left the last one in kgo.
 func (f *Fetcher) poll(ctx context.Context) (fetches kgo.Fetches, partial bool) {
@@ -31,15 +32,17 @@ func (f *Fetcher) poll(ctx context.Context) (fetches kgo.Fetches, partial bool) 
 		rest--
 	}
 	if rest > 0 {
-		fetches = join(fetches, pollBuffered(client, rest))
+		more := pollBuffered(client, rest)
+		partial = partial && more.NumRecords() == rest
+		fetches = join(fetches, more)
 	}
 	return fetches, partial
 }
 
 // repeats reports whether the poll has had the partition's error already. kgo returns it with each part of the records.
-func (r *pollResult) repeats(tp kgox.TopicPartition, polled *kgo.FetchPartition) bool {
-	isSame := func(e failure) bool { return kgox.TP(e.Topic, e.Partition) == tp && errors.Is(e.Err, polled.Err) }
-	return len(polled.Records) > 0 && slices.ContainsFunc(r.failures, isSame)
+func (r *pollResult) repeats(tp kgox.TopicPartition, err error) bool {
+	isSame := func(e failure) bool { return kgox.TP(e.Topic, e.Partition) == tp && errors.Is(e.Err, err) }
+	return slices.ContainsFunc(r.failures, isSame)
 }
 
 // pollBuffered returns up to n records without waiting. n must be positive.
