@@ -48,6 +48,7 @@ type group struct {
 	*kafkatest.Cluster
 	t        *testing.T
 	protocol protocol
+	eventLog slog.Handler // for the events and warnings of new consumers
 	// described is the session timeout that the brokers report, which kfake omits. If nil, they refuse.
 	described atomic.Pointer[string]
 }
@@ -64,7 +65,7 @@ func inGroup(t *testing.T, name string, p protocol, test func(*testing.T, *group
 	}
 	t.Run(strings.TrimSpace(name+" "+string(p)), func(t *testing.T) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
-			g := &group{Cluster: kafkatest.NewCluster(t, options...), t: t, protocol: p}
+			g := &group{Cluster: kafkatest.NewCluster(t, options...), t: t, protocol: p, eventLog: slog.DiscardHandler}
 			g.described.Store(new(fmt.Sprint(timeout.Milliseconds())))
 			intercept(g, g.describe)
 			test(t, g)
@@ -176,7 +177,7 @@ func (g *group) start(cfg Config, options ...kgo.Opt) *consumer {
 	cfg.Duplicate = func(err error) { c.record(func(o *observed) { o.duplicate = err }) }
 	cfg.Panicked = func(in string, value any) error { panic(fmt.Sprint(in, ": ", value)) }
 	cfg.Membership = new(membership.Tracker)
-	cfg.Events = events.New(events.Config{ConsumerProtocol: g.protocol != classic, Logger: slog.New(slog.DiscardHandler), OnEvent: func(e events.Event) {
+	cfg.Events = events.New(events.Config{ConsumerProtocol: g.protocol != classic, Logger: slog.New(g.eventLog), OnEvent: func(e events.Event) {
 		c.events.Add(e)
 	}})
 	if g.protocol != classic {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
@@ -59,5 +60,17 @@ func TestSuspendStopsHandlersUntilAHeartbeat(t *testing.T) {
 		fault.Remove()
 		pass(timeout / 2)
 		m.wantWorking(t, 2)
+	})
+}
+
+func TestStatusExplainsASuspensionWhileTheHeartbeatRetries(t *testing.T) {
+	inGroup(t, "", classic, func(t *testing.T, g *group) {
+		m := g.join(kgo.RetryTimeout(time.Hour)) // so that kgo keeps its membership
+		g.Refuse()
+		defer g.Recover()
+		pass(timeout - margin)
+		if s := m.Status(); s.Suspended == nil || s.Unconfirmed == nil {
+			t.Errorf("got %+v, want a suspension and the coordinator's error", s)
+		}
 	})
 }

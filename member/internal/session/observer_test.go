@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -324,4 +325,29 @@ func TestTheNewCoordinatorIsFound(t *testing.T) {
 			}
 		}, kfake.NumBrokers(3))
 	}
+}
+
+func TestObserverNamesAShareGroupWithTheSameID(t *testing.T) {
+	inGroup(t, "", kip848, func(t *testing.T, g *group) {
+		g.fail(kerr.GroupIDNotFound, -1, kmsg.ConsumerGroupHeartbeat)
+		g.fail(kerr.GroupIDNotFound, -1, kmsg.DescribeGroups)
+		intercept(g, func(*kmsg.ListGroupsRequest) kmsg.Response {
+			return &kmsg.ListGroupsResponse{Groups: []kmsg.ListGroupsResponseGroup{{Group: "g", GroupType: "share"}}}
+		})
+		const want = "belongs to a share group"
+		if err := g.join().Status().Err; err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got the error %v, want %q", err, want)
+		}
+	})
+}
+
+func TestObserverFollowsASyncGroupToANewCoordinator(t *testing.T) {
+	inGroup(t, "", classic, func(t *testing.T, g *group) {
+		m := g.join()
+		r := &kgox.GroupRequest{Key: kmsg.SyncGroup, Group: "g", Broker: kgo.BrokerMetadata{NodeID: 1}}
+		observer{m.Session}.Claim(r)
+		if got, want := m.cfg.Channel.LastMove(), time.Now(); !got.Equal(want) {
+			t.Errorf("the coordinator last moved at %s, want %s", got, want)
+		}
+	})
 }

@@ -1,13 +1,17 @@
 package session
 
 import (
+	"context"
 	"errors"
+	"net"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -73,4 +77,22 @@ func TestARetriableTopicErrorIsNoObstacle(t *testing.T) {
 			t.Errorf("got %+v and %+v, want no Waiting event and an empty status", waiting, s)
 		}
 	})
+}
+
+func TestObstacleNamesAnUnreachableCoordinator(t *testing.T) {
+	inGroup(t, "", classic, func(t *testing.T, g *group) {
+		coordinator := g.ListenAddrs()[g.CoordinatorFor("g")]
+		m := g.start(Config{}, kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+			if address == coordinator {
+				return nil, &net.OpError{Op: "dial", Net: network, Err: syscall.ECONNREFUSED}
+			}
+			return g.Dial(ctx, network, address)
+		}))
+		pass(2 * timeout)
+		const want = "cannot connect to the group's coordinator"
+		waiting := m.all(events.Waiting)
+		if !slices.ContainsFunc(waiting, func(e events.Event) bool { return strings.Contains(e.Err.Error(), want) }) {
+			t.Errorf("got %+v, want a Waiting event with %q", waiting, want)
+		}
+	}, kfake.NumBrokers(3))
 }
