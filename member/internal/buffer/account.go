@@ -34,10 +34,9 @@ func (a *Account) IsFull(blocked bool) bool {
 	b := a.buffer
 	limit := b.limit(blocked)
 	isPaced := !blocked && b.demand.followed.Load() && b.outrunsResume(a.gauge.speed())
-	limitsCalls := a.gauge.last.Call > b.share.Load() // so a longer queue would make them larger
-	hasRoom := b.queued.Load() < b.size
-	if isPaced && !limitsCalls && hasRoom { // polls wait for it, unless another partition needs records
-		limit *= 2
+	limitsCalls := a.gauge.last.Call > b.share.Load()   // so a longer queue would make them larger
+	if isPaced && !limitsCalls && !b.isNearTrimming() { // polls wait for it, unless another partition needs records
+		limit += limit / 2
 	}
 	return a.bytes > limit
 }

@@ -104,10 +104,14 @@ func (b *Buffer) fetchBytes() (bytes int64, limited bool) {
 	return max(b.demand.fetchBytes.get(), b.backlogShare()/fetchesPerShare), b.demand.wasBehind()
 }
 
-// ExpectsLongPauses reports whether a partition that a poll fills will still be full when the next response arrives.
+// ExpectsLongPauses reports whether a partition that a poll fills can do without the next fetch. A fast handler cannot,
+// because the broker holds a fetch that has no partition with a backlog.
 func (b *Buffer) ExpectsLongPauses() bool {
 	d := &b.demand
-	return d.followed.Load() && d.flowing.Load() && d.fetchBytes.get() < b.share.Load()
+	if !d.followed.Load() || !d.flowing.Load() {
+		return false
+	}
+	return d.fetchBytes.get() < b.share.Load() && !b.outrunsResume(d.speed.get())
 }
 
 // ShouldAwaitDemand reports whether no backlog needs records now, and a pause could leave a handler idle.

@@ -76,6 +76,9 @@ func TestDemandIsAwaitedUntilAFastHandlerRunsLow(t *testing.T) {
 			if got := b.ShouldAwaitDemand(); got != want {
 				t.Errorf("%v for a share: got a wait %t, want %t", took, got, want)
 			}
+			if got := b.ExpectsLongPauses(); got == want {
+				t.Errorf("%v for a share: got long pauses %t, want %t", took, got, !want)
+			}
 			time.AfterFunc(demandDelay+time.Millisecond, func() { second.Drop(1) })
 			for _, want := range []time.Duration{demandDelay, time.Millisecond} {
 				began := time.Now()
@@ -154,18 +157,18 @@ func TestDemandIgnoresRecordsThatHaveJustArrived(t *testing.T) {
 	}
 }
 
-func TestDemandExceedsAShareOnlyWhileTheBufferHasRoom(t *testing.T) {
+func TestDemandOfAFastHandlerExceedsAShareByHalf(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b, fast := following()
+		_, fast := following()
 		arrival := Arrival{Bytes: shareBytes * 3 / 2, Backlog: shareBytes}
 		receive(fast, arrival).Drop(1)
 		receive(fast, arrival)
 		if fast.IsFull(false) {
-			t.Error("got a pause with room in the buffer, want none")
+			t.Error("got a pause at 1.5 shares, want none")
 		}
-		receive(new(b.NewAccount()), Arrival{Bytes: shareBytes / 2})
+		fast.Allocate(1, 1, nil)
 		if !fast.IsFull(false) {
-			t.Error("got no pause with a full buffer, want one")
+			t.Error("got no pause above 1.5 shares, want one")
 		}
 	})
 }

@@ -9,7 +9,7 @@
 //   - Pacing. Polls wait briefly while fast handlers have enough of their backlog queued, or while a
 //     backlog in many partitions fills the buffer.
 //   - Pausing. A partition is not fetched while it holds more than its limit: an even share, or
-//     what the others leave free. A paced partition may hold twice that while the buffer has room.
+//     what the others leave free. A paced partition may hold half as much again.
 //   - Copying. Records point into the response that brought them, so one waiting record keeps a
 //     whole response alive. Once such responses waste much of the buffer, new records are copied.
 //   - Trimming. A broker returns at least one producer batch, however small the share is. If many
