@@ -76,7 +76,11 @@ const maxPollDelay = 100 * time.Millisecond
 // kgo resumes a partition only after the fetch in flight, which waits for kgo.FetchMaxWait if all
 // partitions with a backlog were paused, and trimmed records wait for the next rewind.
 func (b *Buffer) AwaitRoom(ctx context.Context, last Load) {
-	wanted := max(b.size, last.queued)
+	room := b.size
+	if b.demand.followed.Load() { // a sink is rarely paused then, so its queues would stay full next to its pending records
+		room -= min(b.pending.Load(), b.size/4)
+	}
+	wanted := max(room, last.queued)
 	if b.queued.Load() <= wanted {
 		return
 	}

@@ -172,3 +172,23 @@ func TestDemandOfAFastHandlerExceedsAShareByHalf(t *testing.T) {
 		}
 	})
 }
+
+func TestPacingCountsPendingRecordsForAQuarterOfTheBuffer(t *testing.T) {
+	for _, c := range []struct {
+		queued, pending int64
+		want            time.Duration
+	}{{64, 0, 0}, {60, 5, maxPollDelay}, {49, 64, maxPollDelay}, {48, 64, 0}} {
+		synctest.Test(t, func(t *testing.T) {
+			b := New(64)
+			b.FollowDemand(true)
+			account := b.NewAccount()
+			account.Allocate(1, c.pending, nil).handle(1)
+			account.Allocate(1, c.queued, nil)
+			began := time.Now()
+			b.AwaitRoom(t.Context(), Load{})
+			if got := time.Since(began); got != c.want {
+				t.Errorf("%d bytes queued and %d pending: got a wait of %v, want %v", c.queued, c.pending, got, c.want)
+			}
+		})
+	}
+}
