@@ -39,3 +39,17 @@ func TestCopyingBeginsWhenResponsesWasteMemory(t *testing.T) {
 		}
 	}
 }
+
+func TestCopyingBeginsLaterWhileRecordsArePending(t *testing.T) {
+	b := New(64)
+	b.FollowDemand(true)
+	account := b.NewAccount()
+	response := b.NewResponse()
+	records := account.Allocate(1, 16, response)
+	response.Done(48)
+	queued := b.isCrowded()
+	records.handle(1)
+	if pending := b.isCrowded(); !queued || pending {
+		t.Errorf("got crowded %t with queued and %t with pending records, want true and false", queued, pending)
+	}
+}

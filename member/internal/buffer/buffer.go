@@ -68,6 +68,15 @@ func isBehind(queued, size int64) bool { return queued > size/8 }
 
 func (b *Buffer) isNearTrimming() bool { return b.queued.Load() > b.size+b.size/4 }
 
+// reserve returns the part of the buffer that pacing keeps free while records are pending, as in a sink. Responses
+// may waste that much more before records are copied, so the memory stays the same with fewer copies.
+func (b *Buffer) reserve() int64 {
+	if !b.demand.followed.Load() {
+		return 0
+	}
+	return min(b.pending.Load(), b.size/4)
+}
+
 // maxPollDelay is the longest that pacing delays the records of other partitions, per poll.
 const maxPollDelay = 100 * time.Millisecond
 
@@ -76,11 +85,7 @@ const maxPollDelay = 100 * time.Millisecond
 // kgo resumes a partition only after the fetch in flight, which waits for kgo.FetchMaxWait if all
 // partitions with a backlog were paused, and trimmed records wait for the next rewind.
 func (b *Buffer) AwaitRoom(ctx context.Context, last Load) {
-	room := b.size
-	if b.demand.followed.Load() { // a sink is rarely paused then, so its queues would stay full next to its pending records
-		room -= min(b.pending.Load(), b.size/4)
-	}
-	wanted := max(room, last.queued)
+	wanted := max(b.size-b.reserve(), last.queued)
 	if b.queued.Load() <= wanted {
 		return
 	}
@@ -122,7 +127,7 @@ func (b *Buffer) NewResponse() *Response {
 // partitions have finished their records.
 func (b *Buffer) isCrowded() bool {
 	pinned := b.pinned.Load()
-	wasteful := pinned > b.size/2 && pinned-b.used.Load() > b.size/4
+	wasteful := pinned > b.size/2 && pinned-b.used.Load() > b.size/4+b.reserve()
 	return wasteful || pinned-b.pending.Load() > b.size+b.size/2
 }
 
