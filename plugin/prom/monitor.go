@@ -61,7 +61,7 @@ func (m *Metrics) shardOf(record *kgo.Record) *shard {
 
 func (m *Metrics) newShards(topic string) *topicShards {
 	m.topicAtZero(topic)
-	m.waited.WithLabelValues(topic)
+	m.waited.WithLabelValues(topic) // creates the series before its first observation
 	shards := new(topicShards)
 	for i := range shards {
 		s := &shards[i]

@@ -69,7 +69,7 @@ func isBehind(queued, size int64) bool { return queued > size/8 }
 func (b *Buffer) isNearTrimming() bool { return b.queued.Load() > b.size+b.size/4 }
 
 // reserve returns the part of the buffer that pacing keeps free while records are pending, as in a sink. Responses
-// may waste that much more before records are copied, so the memory stays the same with fewer copies.
+// may waste that much more before records are copied, which saves copies within the same total limit.
 func (b *Buffer) reserve() int64 {
 	if !b.demand.followed.Load() {
 		return 0
@@ -80,7 +80,7 @@ func (b *Buffer) reserve() int64 {
 // maxPollDelay is the longest that pacing delays the records of other partitions, per poll.
 const maxPollDelay = 100 * time.Millisecond
 
-// AwaitRoom waits until the queues fit in the buffer, or handlers have freed as much as the last
+// AwaitRoom waits until the queues fit in the buffer less its reserve, or handlers have freed as much as the last
 // response added. Pausing alone would starve handlers that empty a share in less than a second:
 // kgo resumes a partition only after the fetch in flight, which waits for kgo.FetchMaxWait if all
 // partitions with a backlog were paused, and trimmed records wait for the next rewind.
@@ -113,6 +113,9 @@ type Response struct {
 	crowded bool  // earlier responses take too much memory, so the records of this one are copied
 	bytes   int64 // only the polling goroutine changes it, before Done
 	users   atomic.Int32
+
+	// HeldBack is set by the polling goroutine before it queues the last record, which it had left in kgo.
+	HeldBack bool
 }
 
 // NewResponse is called after each poll, and Done once its records are queued.
@@ -127,7 +130,9 @@ func (b *Buffer) NewResponse() *Response {
 // partitions have finished their records.
 func (b *Buffer) isCrowded() bool {
 	pinned := b.pinned.Load()
-	wasteful := pinned > b.size/2 && pinned-b.used.Load() > b.size/4+b.reserve()
+	wasted := pinned - b.used.Load()
+	maxWasted := b.size/4 + b.reserve()
+	wasteful := pinned > b.size/2 && wasted > maxWasted
 	return wasteful || pinned-b.pending.Load() > b.size+b.size/2
 }
 

@@ -197,6 +197,7 @@ func TestPartsOfAPollKeepItsMeanRecordSize(t *testing.T) {
 	for _, part := range []kgo.FetchPartition{most, last} {
 		part.HighWatermark = 1_000_000
 		q.add(part, response)
+		response.HeldBack = true
 	}
 	if !q.buffer.ExpectsLongPauses() {
 		t.Error("got a demand of over a share after one large record, want that of the small ones")
@@ -204,10 +205,18 @@ func TestPartsOfAPollKeepItsMeanRecordSize(t *testing.T) {
 }
 
 func TestPartsOfAPollPauseOnlyBeforeTheNextFetch(t *testing.T) {
-	q := newQueue(100 * buffer.SizeOf(new(kgo.Record)))
-	response := q.buffer.NewResponse()
-	got := [...]bool{q.add(polled(0, 100), response), q.add(polled(100, 101), response), q.push(polled(101, 102))}
-	if want := [...]bool{false, false, true}; got != want {
-		t.Errorf("got the pauses %v for a poll, its last record and the next poll, want %v", got, want)
+	for _, heldBack := range []bool{true, false} {
+		q := newQueue(100 * buffer.SizeOf(new(kgo.Record)))
+		response := q.buffer.NewResponse()
+		if q.add(polled(0, 100), response) {
+			t.Fatal("got a pause for records that fit, want none")
+		}
+		response.HeldBack = heldBack
+		if got := q.add(polled(100, 101), response); got == heldBack {
+			t.Errorf("held back %t: got pause %t for the last record, want %t", heldBack, got, !heldBack)
+		}
+		if heldBack && !q.push(polled(101, 102)) {
+			t.Error("got no pause for the next poll, want one")
+		}
 	}
 }
