@@ -51,13 +51,16 @@ func (p *fakePartition) Enqueue(polled *kgo.FetchPartition, _ *buffer.Response) 
 	return p.cursor.SetPaused(true)
 }
 
+func newFetcher(client *kgo.Client) *Fetcher {
+	return New(Config{
+		Client: client, Channel: channel.For(client, kgox.Settings{}), Hook: new(Hook), Buffer: buffer.New(1 << 20),
+		Events: events.New(events.Config{Logger: slog.New(slog.DiscardHandler)}),
+	})
+}
+
 func withFetcher(t *testing.T, test func(*testing.T, *Fetcher, *fakePartition)) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
-		client := kafkatest.NewCluster(t, kfake.NumBrokers(1)).NewClient(t)
-		f := New(Config{
-			Client: client, Channel: channel.For(client, kgox.Settings{}), Hook: new(Hook), Buffer: buffer.New(1 << 20),
-			Events: events.New(events.Config{Logger: slog.New(slog.DiscardHandler)}),
-		})
+		f := newFetcher(kafkatest.NewCluster(t, kfake.NumBrokers(1)).NewClient(t))
 		p := &fakePartition{cursor: NewCursor(), state: State{Open: true}}
 		f.Add(p)
 		test(t, f, p)

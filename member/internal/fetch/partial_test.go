@@ -3,9 +3,14 @@ package fetch
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/member/internal/buffer"
 )
 
 func TestJoinMergesOnlyTheRecordsOfOnePartition(t *testing.T) {
@@ -43,4 +48,68 @@ func TestPartsOfAPollReportTheirErrorOnce(t *testing.T) {
 			t.Errorf("got the failures %v and %d records, want one and 2", got, p.queued)
 		}
 	})
+}
+
+// A part is what one call of Enqueue got.
+type part struct {
+	records  int
+	heldBack bool
+}
+
+type partRecorder struct {
+	fakePartition
+	parts []part
+}
+
+func (p *partRecorder) Enqueue(polled *kgo.FetchPartition, from *buffer.Response) bool {
+	p.parts = append(p.parts, part{len(polled.Records), from.HeldBack})
+	return false
+}
+
+// withWaitingResponse runs a test with a fetcher that is behind, and whose client has a response with five records
+// for each partition.
+func withWaitingResponse(t *testing.T, partitions int32, test func(*testing.T, *Fetcher)) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		cluster := kafkatest.NewCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(partitions, "t"))
+		client := cluster.NewClient(t, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		for i := range 5 * partitions {
+			if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Partition: i % partitions}).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		client = cluster.NewClient(t, kgo.ConsumeTopics("t"))
+		time.Sleep(time.Second)
+
+		f := newFetcher(client)
+		f.cfg.Buffer.Divide(1)
+		f.cfg.Buffer.FollowDemand(true)
+		size := f.cfg.Buffer.Share()
+		account := f.cfg.Buffer.NewAccount()
+		account.NoteArrival(buffer.Arrival{Bytes: size / 4, Backlog: size})
+		account.Allocate(1, size/4, nil)
+		test(t, f)
+	})
+}
+
+func TestPartsOfAPollEndWithTheRecordThatWasHeldBack(t *testing.T) {
+	withWaitingResponse(t, 1, func(t *testing.T, f *Fetcher) {
+		p := new(partRecorder)
+		f.Add(p)
+		f.dispatch(f.poll(t.Context()))
+		if want := []part{{4, false}, {1, true}}; !slices.Equal(p.parts, want) {
+			t.Errorf("got the parts %v, want %v", p.parts, want)
+		}
+	})
+}
+
+func TestPartsOfAPollDoNotCountPausedRecordsAsHeldBack(t *testing.T) {
+	for paused := range int32(2) { // the response has its partitions in either order
+		withWaitingResponse(t, 2, func(t *testing.T, f *Fetcher) {
+			f.cfg.Client.PauseFetchPartitions(map[string][]int32{"t": {paused}})
+			fetches, partial := f.poll(t.Context())
+			if left := 5 - fetches.NumRecords(); partial != (left == 1) {
+				t.Errorf("got partial %t with %d records left in kgo, want it only with one", partial, left)
+			}
+		})
+	}
 }
