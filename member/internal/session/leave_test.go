@@ -47,3 +47,17 @@ func TestLeaveIsLoggedIfBothRequestsFail(t *testing.T) {
 		}
 	})
 }
+
+func TestLeaveWithoutContactDoesNotDelayClosingTheClient(t *testing.T) {
+	inGroup(t, "", classic, func(t *testing.T, g *group) {
+		m := g.join()
+		g.Hang(0)
+		pass(timeout)
+		m.Leave(time.Hour, false, func() {})
+		began := time.Now()
+		m.client.Close()
+		if took := time.Since(began); took > 2*interval {
+			t.Errorf("closing the client took %s, want at most %s", took, 2*interval)
+		}
+	})
+}
