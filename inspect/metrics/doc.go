@@ -6,7 +6,16 @@
 //	http.Handle("/metrics", exporter)
 //
 // The exporter polls the cluster at a bounded rate, independent of scrapes. A scrape returns the
-// latest results and sends no request to a broker.
+// latest results and sends no request to a broker. If the process already serves /metrics, choose
+// another path.
+//
+// # ACLs
+//
+// The client needs DESCRIBE on the groups and their topics. Some metrics need more:
+//   - Precise record ages: READ on the topics.
+//   - Generations and the causes of rebalances: READ on __consumer_offsets.
+//   - The time until retention deletes records: DESCRIBE_CONFIGS on the topics.
+//   - The name of an open transaction: READ on the topic, and DESCRIBE on the transactional ID.
 //
 // # Failures
 //
