@@ -30,17 +30,19 @@ func (h *healthyTopics) unchanged(resp *kmsg.MetadataResponse) map[string]bool {
 	return same
 }
 
+// sum adds up the hashes of the partitions, because the protocol does not fix their order.
 func (h *healthyTopics) sum(topic kmsg.MetadataResponseTopic) (sum uint64, healthy bool) {
-	h.hash.Reset()
-	maphash.WriteComparable(&h.hash, topic.TopicID)
+	sum = maphash.Comparable(h.hash.Seed(), topic.TopicID)
 	for _, p := range topic.Partitions {
 		if p.Leader < 0 || len(p.ISR) != len(p.Replicas) || len(p.OfflineReplicas) > 0 {
 			return 0, false
 		}
+		h.hash.Reset()
 		maphash.WriteComparable(&h.hash, [...]int32{p.Partition, p.Leader, p.LeaderEpoch, int32(len(p.Replicas))})
 		for i, replica := range p.Replicas {
 			maphash.WriteComparable(&h.hash, [...]int32{replica, p.ISR[i]})
 		}
+		sum += h.hash.Sum64()
 	}
-	return h.hash.Sum64(), topic.Topic != nil && topic.ErrorCode == 0
+	return sum, topic.Topic != nil && topic.ErrorCode == 0
 }

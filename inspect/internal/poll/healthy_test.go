@@ -1,6 +1,7 @@
 package poll
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,5 +36,20 @@ func TestOnlyARepeatedHealthyTopicIsSkipped(t *testing.T) {
 		if got, want := [...]bool{first, repeated, skips(), skips()}, [...]bool{false, true, false, test.healthy}; got != want {
 			t.Errorf("%s: got skips %v in two polls before and two after the change, want %v", test.name, got, want)
 		}
+	}
+}
+
+func TestHealthyTopicIsSkippedInAnyPartitionOrder(t *testing.T) {
+	partitions := []kmsg.MetadataResponseTopicPartition{{Partition: 0, Leader: 1}, {Partition: 1, Leader: 2}}
+	resp := &kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{{Topic: new("orders"), Partitions: partitions}}}
+	var h healthyTopics
+	h.unchanged(resp)
+	slices.Reverse(partitions)
+	if !h.unchanged(resp)["orders"] {
+		t.Error("got a change for reordered partitions, want none")
+	}
+	partitions[0].Leader, partitions[1].Leader = partitions[1].Leader, partitions[0].Leader
+	if h.unchanged(resp)["orders"] {
+		t.Error("got no change for swapped leaders, want one")
 	}
 }
