@@ -169,13 +169,14 @@ integration: ## the tests on a real Kafka that `make smoke` leaves out
 	-scripts/debian-packages.sh kcat=kcat pg_createcluster=postgresql
 	integration/engine.sh run -- integration/test.sh -timeout 60m -parallel 16 ./suite/features ./suite/stores
 
+# The stages that need Java and Docker come first, so that a missing tool fails early.
 full: ## all tests at full size, with older Kafka versions, ZooKeeper, other clients and browsers (up to 2 hours)
 	scripts/debian-packages.sh chromium=chromium kcat=kcat pg_createcluster=postgresql
-	go test $(RACE) $(TAGS) -count=1 -timeout 20m $(HEAVY)
-	for plugin in $(PLUGINS); do go -C $$plugin test $(RACE) $(TAGS) -count=1 ./... || exit 1; done
-	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -timeout 40m ./...
 	GROUPKIT_FULL=1 simulate/test.sh -timeout 40m
 	GROUPKIT_FULL=1 integration/engine.sh run -- integration/test.sh
+	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -timeout 40m ./...
+	go test $(RACE) $(TAGS) -count=1 -timeout 20m $(HEAVY)
+	for plugin in $(PLUGINS); do go -C $$plugin test $(RACE) $(TAGS) -count=1 ./... || exit 1; done
 
 predict: ## compare predictions with Kafka for each broker and each pair of five brokers (20 minutes)
 	GROUPKIT_FULL=1 GROUPKIT_PREDICT_EVERY=1 integration/engine.sh run -- integration/test.sh -v -timeout 60m -parallel 2 -run TestPredictionsComeTrue ./suite/features
