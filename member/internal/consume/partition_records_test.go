@@ -212,8 +212,9 @@ func TestPartsOfAPollPauseOnlyBeforeTheNextFetch(t *testing.T) {
 			t.Fatal("got a pause for records that fit, want none")
 		}
 		response.HeldBack = heldBack
-		if got := q.add(polled(100, 101), response); got == heldBack {
-			t.Errorf("held back %t: got pause %t for the last record, want %t", heldBack, got, !heldBack)
+		want := !heldBack
+		if got := q.add(polled(100, 101), response); got != want {
+			t.Errorf("held back %t: got pause %t for the last record, want %t", heldBack, got, want)
 		}
 		if heldBack && !q.push(polled(101, 102)) {
 			t.Error("got no pause for the next poll, want one")

@@ -50,7 +50,7 @@ func TestPartsOfAPollReportTheirErrorOnce(t *testing.T) {
 	})
 }
 
-// A part is what one call of Enqueue got.
+// A part describes one call of Enqueue.
 type part struct {
 	records  int
 	heldBack bool
@@ -71,14 +71,20 @@ func (p *partRecorder) Enqueue(polled *kgo.FetchPartition, from *buffer.Response
 func withWaitingResponse(t *testing.T, partitions int32, test func(*testing.T, *Fetcher)) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := kafkatest.NewCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(partitions, "t"))
-		client := cluster.NewClient(t, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		client := cluster.NewClient(t, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(10*time.Millisecond))
 		for i := range 5 * partitions {
 			if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Partition: i % partitions}).FirstErr(); err != nil {
 				t.Fatal(err)
 			}
 		}
-		client = cluster.NewClient(t, kgo.ConsumeTopics("t"))
+		client.PauseFetchTopics("t") // until all partitions have their offsets
+		client.AddConsumeTopics("t")
 		time.Sleep(time.Second)
+		client.ResumeFetchTopics("t")
+		time.Sleep(time.Second)
+		if got := client.BufferedFetchRecords(); got != int64(5*partitions) {
+			t.Fatalf("got %d buffered records, want %d", got, 5*partitions)
+		}
 
 		f := newFetcher(client)
 		f.cfg.Buffer.Divide(1)
@@ -103,13 +109,11 @@ func TestPartsOfAPollEndWithTheRecordThatWasHeldBack(t *testing.T) {
 }
 
 func TestPartsOfAPollDoNotCountPausedRecordsAsHeldBack(t *testing.T) {
-	for paused := range int32(2) { // the response has its partitions in either order
-		withWaitingResponse(t, 2, func(t *testing.T, f *Fetcher) {
-			f.cfg.Client.PauseFetchPartitions(map[string][]int32{"t": {paused}})
-			fetches, partial := f.poll(t.Context())
-			if left := 5 - fetches.NumRecords(); partial != (left == 1) {
-				t.Errorf("got partial %t with %d records left in kgo, want it only with one", partial, left)
-			}
-		})
-	}
+	withWaitingResponse(t, 2, func(t *testing.T, f *Fetcher) {
+		first := pollBuffered(f.cfg.Client, 1).Records()[0].Partition
+		f.cfg.Client.PauseFetchPartitions(map[string][]int32{"t": {1 - first}})
+		if fetches, partial := f.poll(t.Context()); partial || fetches.NumRecords() != 4 {
+			t.Errorf("got %d records and partial %t, want the other 4 and false", fetches.NumRecords(), partial)
+		}
+	})
 }

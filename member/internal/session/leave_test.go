@@ -53,8 +53,13 @@ func TestLeaveWithoutContactDoesNotDelayClosingTheClient(t *testing.T) {
 		m := g.join()
 		g.Hang(0)
 		pass(timeout)
-		m.Leave(time.Hour, false, func() {})
 		began := time.Now()
+		m.Leave(time.Hour, false, func() {})
+		failed := strings.Contains(m.observed().log, "could not leave the group")
+		if took := time.Since(began); !failed || took >= time.Hour {
+			t.Fatalf("got failed %t after %s, want a failure before the timeout", failed, took)
+		}
+		began = time.Now()
 		m.client.Close()
 		if took := time.Since(began); took > 2*interval {
 			t.Errorf("closing the client took %s, want at most %s", took, 2*interval)
