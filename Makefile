@@ -169,7 +169,7 @@ integration: ## the tests on a real Kafka that `make smoke` leaves out
 	-scripts/debian-packages.sh kcat=kcat pg_createcluster=postgresql
 	integration/engine.sh run -- integration/test.sh -timeout 60m -parallel 16 ./suite/features ./suite/stores
 
-# The stages that need Java and Docker come first, so that a missing tool fails early.
+# The race stages come last, because they repeat tests that CI already runs without the detector.
 full: ## all tests at full size, with older Kafka versions, ZooKeeper, other clients and browsers (up to 2 hours)
 	scripts/debian-packages.sh chromium=chromium kcat=kcat pg_createcluster=postgresql
 	GROUPKIT_FULL=1 simulate/test.sh -timeout 40m

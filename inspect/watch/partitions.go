@@ -205,10 +205,10 @@ func topicEvent(name string, from *int, to int, recreated bool, added []Partitio
 }
 
 // deleted forgets and reports the topics missing from the last poll, except
-// those that had an error.
-func (d *Differ) deleted(failedTopics []string, after, at time.Time) []Event {
+// the unanswered topics.
+func (d *Differ) deleted(unanswered []string, after, at time.Time) []Event {
 	var gone []string
-	stay := setOf(failedTopics)
+	stay := setOf(unanswered)
 	for name, state := range d.topics {
 		if state.lastPoll != d.partitionPolls && !stay[name] {
 			gone = append(gone, name)

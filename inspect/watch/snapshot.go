@@ -16,8 +16,8 @@ type PartitionsLook struct {
 	Addresses map[int32]string
 	// Partitions are the partitions of the requested topics.
 	Partitions []Partition
-	// Unanswered lists the topics for which the response had an error. The Differ keeps their
-	// previous state.
+	// Unanswered lists the topics for which the response had an error, and may list healthy topics
+	// that have not changed. The Differ keeps their previous state.
 	Unanswered []string
 }
 

@@ -13,8 +13,8 @@ import (
 // kgo sends a broker's next fetch as soon as the last record of its response is polled. If a partition is paused
 // after that, kgo downloads its records and discards them. So a member that is behind polls the last record only after
 // it has paused the full partitions. If that record's partition is among them, one batch is fetched again.
-// Of several responses that wait together, only the last is held back. None is if they have records of a paused
-// partition, because kgo counts those as buffered but does not return them.
+// Of several responses that wait together, only the last is held back. None is if records of a paused partition
+// follow the first record, because kgo counts those as buffered but does not return them.
 
 // poll waits for records, and returns them. partial means that it has left the last one in kgo.
 func (f *Fetcher) poll(ctx context.Context) (fetches kgo.Fetches, partial bool) {
