@@ -17,18 +17,22 @@ import (
 
 // BenchmarkHeap measures the live heap of a Member with the default BufferBytes and a backlog in
 // 2,000 partitions, half of them paused, while one more partition gets a record each second.
+// One size of producer batches fits in a partition's share, and the other does not.
 func BenchmarkHeap(b *testing.B) {
+	seeds := gridSeeds(b)
+	b.Run("16KiB", func(b *testing.B) { measureHeap(b, seeds, 16<<10) })
+	b.Run("128KiB", func(b *testing.B) { measureHeap(b, seeds, 128<<10) })
+}
+
+func measureHeap(b *testing.B, seeds []string, batchBytes int32) {
 	const (
 		partitions, each = 2000, 300
 		perRecord        = 50 * time.Millisecond
 		limit            = 4 * 64 << 20
 	)
-	broker := newGridBroker(b, gridSeeds(b))
+	broker := newGridBroker(b, seeds)
 	topic := broker.create(partitions + 1)
-	for i := range int32(partitions * each) {
-		broker.produce(topic, i/each, gridBacklogBytes, 0)
-	}
-	broker.flush()
+	fillBatches(broker, topic, partitions, each, batchBytes)
 	liveHeap := func() uint64 {
 		runtime.GC()
 		var stats runtime.MemStats
@@ -84,6 +88,26 @@ func BenchmarkHeap(b *testing.B) {
 	b.ReportMetric(time.Duration(quietWait.Load()).Seconds(), "quiet-wait-s")
 	b.ReportMetric(time.Since(began).Seconds(), "backlog-s")
 	b.ReportMetric(float64(read.Load())/float64(handled.Load()*gridBacklogBytes), "fetched/handled")
+}
+
+// fillBatches writes records to each of the first partitions. It flushes manually, because the heap depends on the
+// size of the batches, which would otherwise vary with the broker's speed.
+func fillBatches(broker *gridBroker, topic *gridTopic, partitions, records, batchBytes int32) {
+	client, err := kgo.NewClient(append(broker.client.Opts(), kgo.ManualFlushing(), kgo.ProducerBatchMaxBytes(batchBytes))...)
+	if err != nil {
+		broker.b.Fatal(err)
+	}
+	defer client.Close()
+	value := make([]byte, gridBacklogBytes)
+	for partition := range partitions {
+		for range records {
+			broker.send(client, topic, &kgo.Record{Partition: partition, Value: value})
+		}
+		if err := client.Flush(broker.b.Context()); err != nil {
+			broker.b.Fatal(err)
+		}
+	}
+	broker.flush()
 }
 
 type fetchedBytes struct{ atomic.Int64 }
