@@ -57,6 +57,8 @@ func (c *clientBench) run(client string, topic *gridTopic, env []string, args ..
 	if err != nil || report.Records == 0 {
 		c.b.Errorf("%s %v: got %d records and the error %v, want records", client, args, report.Records, err)
 	}
+	// A client that handles fewer records in the same time can need less memory.
+	fmt.Fprintf(os.Stderr, "%s %v: %d records in %.1f s, %d MiB\n", client, args, report.Records, report.Elapsed.Seconds(), report.Resident>>20)
 	return report
 }
 
