@@ -3315,3 +3315,11 @@ func TestAPIOf_64e7f8d4(t *testing.T) {
 	var _ func(*assign.Balanced) bool = (*assign.Balanced).HasRule
 	var _ *bool = &new(explain.OffsetHistory).LagUnknown
 }
+
+func TestAPIOf_26b1b8a6(t *testing.T) {
+	var _ *string = &new(explain.Check).Do
+	var _ *bool = &new(explain.OffsetHistory).Quiet
+	var _ *bool = &new(explain.Progress).AtLeast
+	var _ *bool = &new(inspect.GroupDetails).AwaitFailover
+	tagged(t, *new(explain.Progress), "AtLeast", "json:\"atLeast,omitempty\"")
+}

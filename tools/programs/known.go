@@ -7,12 +7,7 @@ import (
 )
 
 // known lists the differences from the latest release. Empty it when the next release becomes the baseline.
-var known = []difference{{
-	sentence: "If the member has canceled a call because a drain ran out of time or its lease ended, nil finishes no record.",
-	releases: []string{"64e7f8d4"},
-	programs: "on-cancel=.+",
-	largest:  measurements{duplicates: 4000}, // the canceled calls can hold all rows
-}}
+var known []difference
 
 // A difference is an intended change that makes some programs worse off.
 type difference struct {
