@@ -28,7 +28,7 @@ func (b *broker) Close() { b.fake.Close() }
 func (b *broker) Serve(frame []byte) []byte {
 	in := kbin.Reader{Src: frame}
 	key := kmsg.Key(in.Int16())
-	if key != kmsg.Fetch && key != kmsg.ListOffsets {
+	if key != kmsg.Fetch && key != kmsg.ListOffsets && key != kmsg.OffsetForLeaderEpoch {
 		return b.forward(frame)
 	}
 	req := key.Request()
@@ -45,6 +45,8 @@ func (b *broker) Serve(frame []byte) []byte {
 		resp = b.fetch(req)
 	case *kmsg.ListOffsetsRequest:
 		resp = b.listOffsets(req)
+	case *kmsg.OffsetForLeaderEpochRequest:
+		resp = b.epochEnds(req)
 	}
 	out := make([]byte, 0, len(b.batches)+64*(len(b.session)+1))
 	out = kbin.AppendInt32(out, correlationID)
@@ -71,6 +73,21 @@ func (b *broker) listOffsets(req *kmsg.ListOffsetsRequest) kmsg.Response {
 				listed.Offset = b.logs[p.Partition].until(time.Now()).end()
 			}
 			topic.Partitions = append(topic.Partitions, listed)
+		}
+		resp.Topics = append(resp.Topics, topic)
+	}
+	return resp
+}
+
+// epochEnds reports that no log was truncated.
+func (b *broker) epochEnds(req *kmsg.OffsetForLeaderEpochRequest) kmsg.Response {
+	resp := req.ResponseKind().(*kmsg.OffsetForLeaderEpochResponse)
+	for _, t := range req.Topics {
+		topic := kmsg.OffsetForLeaderEpochResponseTopic{Topic: t.Topic}
+		for _, p := range t.Partitions {
+			topic.Partitions = append(topic.Partitions, kmsg.OffsetForLeaderEpochResponseTopicPartition{
+				Partition: p.Partition, LeaderEpoch: p.LeaderEpoch, EndOffset: b.logs[p.Partition].end(),
+			})
 		}
 		resp.Topics = append(resp.Topics, topic)
 	}

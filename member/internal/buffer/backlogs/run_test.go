@@ -28,6 +28,9 @@ type result struct {
 	Drain        time.Duration // from the first write, including the member's start
 	QuietWait    time.Duration // the longest
 	Buffered     float64       // the most decoded records in kgo and the queues, in buffers
+	InFlight     float64       // the largest response of each broker together, in buffers
+	Latency      time.Duration // the mean time from a batch's write until its first record is handled
+	Blocked      int           // the most partitions that were reported as blocked by their fetches
 	Fetches      int
 	Dials        int
 	LargestCall  int
@@ -43,30 +46,43 @@ type run struct {
 	member      *member.Member
 	created     chan struct{} // closed when member is set
 	drained     chan struct{}
-	polling     atomic.Bool // a poll has begun, and has had no record yet
+	polling     atomic.Bool  // a poll has begun, and has had no record yet
+	inClient    atomic.Int64 // records that kgo has decoded, and neither returned nor discarded
 
 	mu            sync.Mutex
 	result        result
 	left          int64   // records of the busy partitions
 	next          []int64 // offset, by partition
 	read, decoded int
-	held          int // records in kgo and the queues, with the last response
+	total         int64 // records of the busy partitions
+	queued        int   // records, at the last response
+	hungUntil     time.Time
+	waited        time.Duration       // the sum for Latency
+	responses     map[int32]*response // by broker
 }
+
+// A response counts the records in a broker's responses.
+type response struct{ last, largest int }
 
 func drain(t *testing.T, w workload) (res result) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		logs, decompressor := newLogs(w)
 		cluster, link := serve(t, w, logs)
 		r := &run{workload: w, t: t, logs: logs, created: make(chan struct{}), drained: make(chan struct{}), next: make([]int64, len(logs))}
-		stored := 0
+		r.responses = make(map[int32]*response)
+		stored, batches := 0, 0
 		for p, l := range logs[:w.busy] {
 			r.recordTimes = append(r.recordTimes, w.recordTime(int32(p)))
 			r.left += l.end()
+			batches += len(l)
 			for _, e := range l {
 				stored += len(e.batch)
 			}
 		}
-		records := float64(r.left)
+		r.total = r.left
+		if w.arrival == assigned {
+			startOwner(t, cluster)
+		}
 		r.start(cluster.Client(kgo.Dialer(link.Dial), kgo.WithDecompressor(decompressor), kgo.WithHooks(r), kgo.FetchIsolationLevel(kgo.ReadCommitted())))
 		select {
 		case <-r.drained:
@@ -79,7 +95,11 @@ func drain(t *testing.T, w workload) (res result) {
 		counts := link.Counts()
 		res = r.result
 		res.Fetched = float64(r.read) / float64(stored)
-		res.Decoded = float64(r.decoded) / records
+		res.Decoded = float64(r.decoded) / float64(r.total)
+		res.Latency = r.waited / time.Duration(batches)
+		for _, response := range r.responses {
+			res.InFlight += float64(response.largest) / float64(r.recordsPerBuffer())
+		}
 		res.Drain = time.Since(logs[0][0].written)
 		res.Fetches = counts.Requests[kmsg.Fetch]
 		res.Dials = counts.Dials
@@ -105,9 +125,29 @@ func serve(t *testing.T, w workload, logs []log) (*kafkatest.Cluster, *greynet.L
 	return cluster, link
 }
 
+// startOwner starts a member that sees no records, and leaves when they are written.
+func startOwner(t *testing.T, cluster *kafkatest.Cluster) {
+	cfg := member.Config{Group: "g", Topics: []string{"in"}, Client: cluster.Client()}
+	cfg.Logger = slog.New(slog.DiscardHandler)
+	owner, err := member.New(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), idleTime)
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() {
+		defer cancel()
+		_ = owner.RunUntil(ctx, func(context.Context, []*kgo.Record) error { return nil })
+	})
+}
+
 func (r *run) start(client []kgo.Opt) {
 	cfg := member.Config{Group: "g", Topics: []string{"in"}, Client: client, BufferBytes: int64(r.bufferBytes)}
 	cfg.Logger = slog.New(slog.DiscardHandler)
+	if r.arrival == assigned {
+		cfg.Traits.MaxPartitions = 1 // which is exceeded once the member is alone
+	}
 	if bytes := r.limits.minBytes; bytes > 0 {
 		cfg.Client = append(cfg.Client, kgo.FetchMinBytes(bytes))
 	}
@@ -174,7 +214,7 @@ func (r *run) Handle(_ context.Context, records []*kgo.Record) error {
 		<-r.t.Context().Done()
 		return nil
 	}
-	time.Sleep(r.callTime(records[0].Partition))
+	time.Sleep(r.nextCallTime(records[0].Partition))
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.result.LargestCall = max(r.result.LargestCall, len(records))
@@ -182,6 +222,22 @@ func (r *run) Handle(_ context.Context, records []*kgo.Record) error {
 		r.finishLocked(record.Partition, record.Offset)
 	}
 	return nil
+}
+
+// nextCallTime is callTime with the workload's change.
+func (r *run) nextCallTime(partition int32) time.Duration {
+	if r.change != hangs || r.isQuiet(partition) {
+		return r.callTime(partition)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.left > r.total*3/4 {
+		return 0
+	}
+	if r.hungUntil.IsZero() {
+		r.hungUntil = time.Now().Add(hangTime)
+	}
+	return max(time.Until(r.hungUntil), r.callTime(partition))
 }
 
 // callTime does not depend on the number of records, so smaller calls make a handler slower.
@@ -217,33 +273,52 @@ func (r *run) finishLocked(partition int32, offset int64) {
 		}
 		return
 	}
+	if batch := r.logs[partition].from(offset)[0]; batch.offset == offset {
+		r.waited += time.Since(batch.written)
+	}
 	r.left--
 	if r.left == 0 {
 		close(r.drained)
 	}
 }
 
-func (r *run) OnBrokerRead(_ kgo.BrokerMetadata, key int16, bytes int, _, _ time.Duration, _ error) {
+func (r *run) OnBrokerRead(from kgo.BrokerMetadata, key int16, bytes int, _, _ time.Duration, _ error) {
 	if kmsg.Key(key) != kmsg.Fetch {
 		return
 	}
 	<-r.created
-	queued := 0
+	queued, blocked := 0, 0
 	for _, p := range r.member.Partitions() {
 		queued += p.Queued
+		if p.Blocked == member.BlockedByFetch {
+			blocked++
+		}
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.read += bytes
-	r.held = queued + int(r.member.Client().BufferedFetchRecords())
+	r.queued = queued
+	r.result.Blocked = max(r.result.Blocked, blocked)
+	if r.responses[from.NodeID] == nil {
+		r.responses[from.NodeID] = new(response)
+	}
+	r.responses[from.NodeID].last = 0
 }
 
-func (r *run) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, _ int32, m kgo.FetchBatchMetrics) {
+func (r *run) OnFetchBatchRead(from kgo.BrokerMetadata, _ string, _ int32, m kgo.FetchBatchMetrics) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.decoded += m.NumRecords
-	r.held += m.NumRecords
-	r.result.Buffered = max(r.result.Buffered, float64(r.held)/float64(r.recordsPerBuffer()))
+	response := r.responses[from.NodeID]
+	response.last += m.NumRecords
+	response.largest = max(response.largest, response.last)
+}
+
+func (r *run) OnFetchRecordBuffered(*kgo.Record) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	held := int64(r.queued) + r.inClient.Add(1)
+	r.result.Buffered = max(r.result.Buffered, float64(held)/float64(r.recordsPerBuffer()))
 }
 
 func (r *run) OnPollStart(context.Context) { r.polling.Store(true) }
@@ -253,4 +328,5 @@ func (r *run) OnFetchRecordUnbuffered(_ *kgo.Record, polled bool) {
 	if polled && r.polling.Swap(false) {
 		time.Sleep(time.Nanosecond)
 	}
+	r.inClient.Add(-1)
 }

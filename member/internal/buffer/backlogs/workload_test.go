@@ -13,6 +13,9 @@ const (
 
 	recordOverhead = 200 // see member.Config.BufferBytes
 	mostRecords    = 40_000
+
+	noEpoch      = -1
+	currentEpoch = 1 // each partition is moved once
 )
 
 // A style is a kind of handler.
@@ -36,9 +39,22 @@ func (s style) takesWholeFetches() bool { return s == batch || s == stateful || 
 type arrival string
 
 const (
-	atStart arrival = "at the start"
-	inBurst arrival = "in a burst" // while the member is idle
-	live    arrival = "live"       // at a third of the handlers' speed
+	atStart  arrival = "at the start"
+	inBurst  arrival = "in a burst"     // while the member is idle
+	live     arrival = "live"           // at a third of the handlers' speed
+	assigned arrival = "assigned later" // another member owns all partitions but one until then
+)
+
+// A change happens when a quarter of the records are handled.
+type change string
+
+const (
+	steady           change = "steady"
+	hangs            change = "keeps up, then hangs" // for hangTime
+	compressionRises change = "compression rises"    // from lowRatio
+
+	hangTime = 3 * time.Second
+	lowRatio = 2
 )
 
 // userLimits are kgo.FetchMinBytes and kgo.FetchMaxPartitionBytes, or 0 if they are not set.
@@ -51,14 +67,16 @@ type workload struct {
 	bufferBytes int
 	buffers     int // in the backlog
 	arrival     arrival
+	change      change
 
 	busy        int
 	skew        float64 // the busy partition i has a backlog in proportion to (i+1)^-skew
 	hung, quiet bool
 
 	recordBytes int
-	batchBytes  int // at most, before compression
-	ratio       int // of compression
+	batchBytes  int   // at most, before compression
+	ratio       int   // of compression
+	leaderEpoch int32 // of the records; the leaders have currentEpoch
 
 	limits userLimits
 
@@ -74,18 +92,20 @@ func drawWorkload(seed int) workload {
 	const ms = time.Millisecond
 	r := rand.New(rand.NewPCG(uint64(seed), 0))
 	w := workload{
-		brokers:     pick(r, 1, 3, 3, 6),
+		brokers:     pick(r, 1, 3, 3, 6, 12),
 		roundTrip:   pick(r, ms, 2*ms, 10*ms, 40*ms),
 		bufferBytes: pick(r, 8, 8, 16, 32, 64) * MiB,
 		buffers:     10 + r.IntN(11),
-		arrival:     pick(r, atStart, atStart, atStart, atStart, inBurst, live),
+		arrival:     pick(r, atStart, atStart, atStart, atStart, inBurst, assigned, live),
+		change:      pick(r, steady, steady, steady, steady, hangs, compressionRises),
 		busy:        pick(r, 1, 3, 6, 12, 24, 48, 100),
 		skew:        pick(r, 0, 0, 0.5, 1.5),
 		hung:        r.IntN(4) == 0,
 		quiet:       r.IntN(2) == 0,
 		recordBytes: pick(r, 2, 8, 32) * KiB,
 		batchBytes:  pick(r, 16, 16, 64, 64, 256, 1000) * KiB,
-		ratio:       pick(r, 1, 2, 4, 8, 8, 16),
+		ratio:       pick(r, 1, 2, 4, 8, 8, 16, 20),
+		leaderEpoch: pick[int32](r, currentEpoch, currentEpoch, currentEpoch-1, noEpoch),
 		style:       pick(r, each, each, each, each, byKey, sink, sink, maxBatch, batch, stateful, transacted),
 		maxBatch:    pick(r, 10, 100, 1000),
 		perBuffer:   pick(r, 0, 100*ms, 300*ms, 1000*ms, 3000*ms, 10_000*ms),
@@ -101,17 +121,45 @@ func drawWorkload(seed int) workload {
 	w.bufferBytes = min(w.bufferBytes, w.ratio*8*MiB)
 	if w.arrival == live {
 		w.buffers = 2
+		w.change = steady
 	}
 	w.recordBytes = max(w.recordBytes, w.buffers*w.bufferBytes/mostRecords)
+	switch r.IntN(16) {
+	case 0:
+		w = w.withManyPartitions()
+	case 1:
+		w = w.withTinyRecords()
+	}
 	w.batchBytes = max(w.batchBytes, w.recordBytes)
 	w.hung = w.hung && w.style != sink // which has one write for all partitions
 	return w
 }
 
+// withManyPartitions keeps a record within a share, and the run short.
+func (w workload) withManyPartitions() workload {
+	w.busy = 2000
+	w.skew = 0
+	w.bufferBytes = 64 * MiB
+	w.buffers = min(w.buffers, 5)
+	w.recordBytes = 8 * KiB
+	w.batchBytes = min(w.batchBytes, 128*KiB)
+	w.ratio = max(w.ratio, 4)
+	return w
+}
+
+// withTinyRecords has records that take ten times their size in memory.
+func (w workload) withTinyRecords() workload {
+	w.recordBytes = 20
+	w.bufferBytes = 8 * MiB
+	w.buffers = min(w.buffers, 5)
+	w.batchBytes = 16 * KiB
+	return w
+}
+
 func (w workload) String() string {
-	return fmt.Sprintf("%s/%d %v ×%v, %d×%d MiB %s, %d partitions (skew %v, hung %t, quiet %t), %d brokers at %v, %d KiB in %d KiB ÷%d, limits %v",
-		w.style, w.maxBatch, w.perBuffer, w.spread, w.buffers, w.bufferBytes/MiB, w.arrival, w.busy, w.skew, w.hung, w.quiet,
-		w.brokers, w.roundTrip, w.recordBytes/KiB, w.batchBytes/KiB, w.ratio, w.limits)
+	return fmt.Sprintf("%s/%d %v ×%v, %d×%d MiB %s (%s), %d partitions (skew %v, hung %t, quiet %t), %d brokers at %v, %d B in %d KiB ÷%d, epoch %d, limits %v",
+		w.style, w.maxBatch, w.perBuffer, w.spread, w.buffers, w.bufferBytes/MiB, w.arrival, w.change, w.busy, w.skew, w.hung, w.quiet,
+		w.brokers, w.roundTrip, w.recordBytes, w.batchBytes/KiB, w.ratio, w.leaderEpoch, w.limits)
 }
 
 func (w workload) partitions() int {
@@ -136,7 +184,20 @@ func (w workload) recordsPerBatch() int { return w.batchBytes / w.recordBytes }
 // batchFits reports whether a decoded producer batch fits in a partition's share.
 func (w workload) batchFits() bool { return w.recordsPerBatch() <= w.recordsPerBuffer()/w.partitions() }
 
-func (w workload) keepsUp() bool { return w.arrival == live || w.perBuffer == 0 }
+func (w workload) keepsUp() bool { return w.arrival == live || (w.perBuffer == 0 && w.change != hangs) }
+
+// mostBuffered returns how many buffers of records the member may hold.
+func (w workload) mostBuffered() float64 {
+	perBroker := w.recordsPerBatch()
+	if w.style.takesWholeFetches() {
+		perBroker = MiB * w.ratio / w.recordBytes
+	}
+	records := min(w.brokers, w.partitions()) * perBroker
+	if w.style == sink { // its batches are in addition to the buffer
+		records += 2 * w.maxBatch
+	}
+	return 3 + float64(records)/float64(w.recordsPerBuffer())
+}
 
 // portion returns a partition's part of the backlog.
 func (w workload) portion(partition int32) float64 {
