@@ -111,38 +111,52 @@ func BenchmarkClients(b *testing.B) {
 	fmt.Fprintf(os.Stderr, "\n%s\n", table)
 }
 
-// BenchmarkBehind prints the memory and the download of slow members that drain a compressed backlog from three brokers.
+// A behindSetting is a row of BenchmarkBehind.
+type behindSetting struct {
+	client      string
+	maxBatch    int
+	bufferMiB   int
+	memoryLimit string
+}
+
+// BenchmarkBehind prints the peak memory of slow members that start behind a compressed backlog on three brokers.
 func BenchmarkBehind(b *testing.B) {
 	c := newClientBench(b, 3)
-	topic, _ := c.input(gridCompressedCell, gridWindow)
-	stored := c.storedBytes(topic)
-	settings := []struct {
-		bufferMiB   int
-		memoryLimit string
-	}{{64, "off"}, {32, "400MiB"}, {8, "100MiB"}}
-	reports := make([]struct{ each, batch clientReport }, len(settings))
+	few, _ := c.input(gridCell{Partitions: 24, Shape: gridLogs}, gridWindow/2)
+	many, _ := c.input(gridCell{Partitions: 240, Shape: gridLogs}, gridWindow)
+	table := "| Client | `MaxBatch` | `BufferBytes` | `GOMEMLIMIT` | 24 partitions | 240 partitions |\n|---|--:|--:|--:|--:|--:|\n"
+	for _, s := range []behindSetting{
+		{"member-checklist", 0, 64, "off"},
+		{"member-checklist", 0, 16, "100MiB"},
+		{"member-batch", 100, 64, "off"},
+		{"member-batch", 0, 64, "off"},
+		{"member-batch", 0, 32, "200MiB"},
+		{"member-batch", 0, 8, "100MiB"},
+	} {
+		var withFew, withMany string
+		var running sync.WaitGroup
+		running.Go(func() { withFew = c.residentRange(few, s) })
+		running.Go(func() { withMany = c.residentRange(many, s) })
+		running.Wait()
+		table += fmt.Sprintf("| %s | %d | %d MiB | %s | %s | %s |\n", s.client, s.maxBatch, s.bufferMiB, s.memoryLimit, withFew, withMany)
+	}
+	for _, topic := range []*gridTopic{few, many} {
+		fmt.Fprintf(os.Stderr, "%d records in %d MB\n", topic.records(), c.storedBytes(topic)/1e6)
+	}
+	fmt.Fprintf(os.Stderr, "\n%s\n", table)
+}
+
+// residentRange starts five members side by side, each in its own group, and returns the range of their peak memory.
+func (c *clientBench) residentRange(topic *gridTopic, s behindSetting) string {
+	env := []string{"GOGC=100", "GOMEMLIMIT=" + s.memoryLimit}
+	args := []string{slowHandler, "-limit=30s", fmt.Sprint("-buffer=", s.bufferMiB<<20), fmt.Sprint("-max-batch=", s.maxBatch)}
+	peaks := make([]int64, 5)
 	var running sync.WaitGroup
-	for i, s := range settings {
-		env := []string{"GOMEMLIMIT=" + s.memoryLimit}
-		buffer := fmt.Sprint("-buffer=", s.bufferMiB<<20)
-		running.Go(func() { reports[i].each = c.run("member-checklist", topic, env, slowHandler, buffer) })
-		running.Go(func() { reports[i].batch = c.run("member-batch", topic, env, slowHandler, buffer) })
+	for i := range peaks {
+		running.Go(func() { peaks[i] = c.run(s.client, topic, env, args...).Resident >> 20 })
 	}
 	running.Wait()
-
-	table := "| `BufferBytes` | `GOMEMLIMIT` | Handler | Peak resident | Downloaded | Time |\n|--:|--:|---|--:|--:|--:|\n"
-	for i, s := range settings {
-		add := func(handler string, r clientReport) {
-			if r.Records != topic.records() {
-				b.Errorf("%s with %+v: got %d records, want %d", handler, s, r.Records, topic.records())
-			}
-			table += fmt.Sprintf("| %d MiB | %s | %s | %d MiB | %.2f× | %.0f s |\n",
-				s.bufferMiB, s.memoryLimit, handler, r.Resident>>20, float64(r.Read)/float64(stored), r.Elapsed.Seconds())
-		}
-		add("`Each`", reports[i].each)
-		add("Batch", reports[i].batch)
-	}
-	fmt.Fprintf(os.Stderr, "\n%d records in %d MB.\n\n%s\n", topic.records(), stored/1e6, table)
+	return fmt.Sprintf("%d–%d MiB", slices.Min(peaks), slices.Max(peaks))
 }
 
 func (c *clientBench) storedBytes(topic *gridTopic) (bytes int64) {

@@ -14,6 +14,12 @@ const (
 	gridSmall      gridShape = "100B-lz4"
 	gridHeaders    gridShape = "300B-headers-zstd"
 	gridCompressed gridShape = "1KB-zstd"
+	gridLogs       gridShape = "1KB-logs-zstd" // compresses 13-fold
+)
+
+const (
+	gridPageView = `{"user":%d,"event":"page_view","ms":%d}`
+	gridLogLine  = `{"level":"info","service":"checkout-api","message":"request completed","method":"POST","path":"/api/v1/orders","user":%d,"ms":%d}`
 )
 
 var gridShapes = map[gridShape]struct {
@@ -21,10 +27,12 @@ var gridShapes = map[gridShape]struct {
 	bytes   int
 	headers []string
 	codec   kgo.CompressionCodec
+	event   string // the format of the JSON objects in a value
 }{
-	gridSmall:      {8_000_000, 100, nil, kgo.Lz4Compression()},
-	gridHeaders:    {3_000_000, 300, []string{"traceparent", "content-type", "source"}, kgo.ZstdCompression()},
-	gridCompressed: {600_000, 1000, nil, kgo.ZstdCompression()},
+	gridSmall:      {8_000_000, 100, nil, kgo.Lz4Compression(), gridPageView},
+	gridHeaders:    {3_000_000, 300, []string{"traceparent", "content-type", "source"}, kgo.ZstdCompression(), gridPageView},
+	gridCompressed: {600_000, 1000, nil, kgo.ZstdCompression(), gridPageView},
+	gridLogs:       {1_200_000, 1000, nil, kgo.ZstdCompression(), gridLogLine},
 }
 
 // fill writes a share of a shape's records, evenly to all partitions.
@@ -37,7 +45,7 @@ func (g *gridBroker) fill(topic *gridTopic, name gridShape, share float64) {
 	defer client.Close()
 	var events []byte
 	for len(events) < 8<<20 {
-		events = fmt.Appendf(events, `{"user":%d,"event":"page_view","ms":%d}`, random.IntN(1e7), random.IntN(1e3))
+		events = fmt.Appendf(events, shape.event, random.IntN(1e7), random.IntN(1e3))
 	}
 	for i := range int(share * float64(shape.records)) {
 		value := events[random.IntN(len(events)-shape.bytes):][:shape.bytes]

@@ -29,6 +29,7 @@ type job struct {
 	records     int64
 	perRecord   time.Duration
 	bufferBytes int64
+	maxBatch    int
 
 	finished atomic.Int64
 	done     chan struct{} // closed when the records are finished
@@ -55,6 +56,7 @@ func main() {
 	flag.Int64Var(&j.records, "records", 0, "stop after that many records")
 	flag.DurationVar(&j.perRecord, "per-record", 0, "the time that a record takes")
 	flag.Int64Var(&j.bufferBytes, "buffer", 0, "a member's BufferBytes")
+	flag.IntVar(&j.maxBatch, "max-batch", 0, "a member's MaxBatch")
 	flag.Parse()
 	if clients[*client] == nil || j.broker == "" || j.topic == "" {
 		log.Fatal("pass -broker, -topic and a known -client")

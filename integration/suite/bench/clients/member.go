@@ -17,6 +17,7 @@ func memberConfig(j *job) member.Config {
 		Group:       j.group,
 		Topics:      []string{j.topic},
 		BufferBytes: j.bufferBytes,
+		MaxBatch:    j.maxBatch,
 		HooksConfig: member.HooksConfig{Logger: slog.New(slog.NewJSONHandler(io.Discard, nil))},
 		Client:      []kgo.Opt{kgo.SeedBrokers(j.broker), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.WithHooks(outputHook{j})},
 	}
