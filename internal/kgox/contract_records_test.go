@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
@@ -119,8 +120,8 @@ func TestKgoSetOffsetsRewindsAPausedPartition(t *testing.T) {
 	})
 }
 
-// Relied on by fetch.Cursor.rewindInPlace.
-func TestKgoSetOffsetsWithoutAnEpochStartsANewFetchSession(t *testing.T) {
+// Relied on by fetch.Fetcher.renew.
+func TestKgoRestartFetchesStartsANewFetchSession(t *testing.T) {
 	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
 		produce(t, cluster, 1)
 		client := groupClient(t, cluster)
@@ -136,10 +137,10 @@ func TestKgoSetOffsetsWithoutAnEpochStartsANewFetchSession(t *testing.T) {
 		client.UpdateFetchMaxBytes(1<<20, 1000)
 		time.Sleep(time.Minute)
 		before := sent.Load()
-		client.SetOffsets(map[string]map[int32]kgo.EpochOffset{"t": {0: {Epoch: -1, Offset: 1}}})
+		kgox.RestartFetches(client, map[kgox.TopicPartition]kgo.EpochOffset{kgox.TP("t", 0): {Epoch: 0, Offset: 1}})
 		time.Sleep(time.Second)
 		if before || !sent.Load() {
-			t.Errorf("the new limit was sent before SetOffsets: %t, and after it: %t; want only after it", before, sent.Load())
+			t.Errorf("the new limit was sent before the restart: %t, and after it: %t; want only after it", before, sent.Load())
 		}
 	})
 }

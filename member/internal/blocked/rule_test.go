@@ -42,7 +42,7 @@ func TestProgressRule(t *testing.T) {
 			f.Active = false
 			f.Commit = TimedError{errDown, second(0)}
 		}, queries: 6},
-		{name: "waiting for its turn in full responses", change: func(f *Facts, s int) { f.End, f.Saturated = 20, second(s) }, queries: 6},
+		{name: "waiting for its turn in full responses", change: func(f *Facts, s int) { f.End, f.Turns = 20, []Turns{{Saturated: second(s)}} }, queries: 6},
 		{name: "one write after the other", change: func(f *Facts, s int) { f.Write = TimedError{errUnacknowledged, second(s)} }, queries: 6},
 		{name: "moved past an oversized batch", change: func(f *Facts, _ int) {
 			f.Next = 11
@@ -71,11 +71,16 @@ func TestProgressRule(t *testing.T) {
 		{name: "fetches time out", change: func(f *Facts, s int) {
 			f.End = 20
 			f.LastWire = TimedError{errDown, second(s)}
-			f.Saturated = second(s)
+			f.Turns = []Turns{{Saturated: second(s)}}
 		},
 			want: ByFetch, says: "FetchMaxBytes", known: 15, unready: 30, queries: 6},
 		{name: "fetches return nothing, long after an error", change: func(f *Facts, _ int) { f.End, f.LastFetch = 20, TimedError{errDown, second(-3600)} },
 			want: ByFetch, says: "return no records", known: 15, unready: 30, queries: 6},
+		{name: "left out although it had its turn", change: func(f *Facts, s int) {
+			f.End = 20
+			f.Turns = []Turns{{Saturated: second(s), Served: second(s - 20)}}
+		},
+			want: ByFetch, says: "return no records", known: 21, unready: 30, queries: 6},
 		{name: "leader down", leaderDown: true,
 			want: ByFetch, says: "lag is unknown", known: 30, unready: 45, queries: 11},
 		{name: "open transaction", change: func(f *Facts, s int) { f.End, f.LastWire = 20, TimedError{errDown, second(s)} }, openAt: 10,

@@ -96,6 +96,9 @@ func (a *Account) supply() supply {
 func (a *Account) reportDemand() {
 	g, demand := &a.gauge, &a.buffer.demand
 	if supply := a.supply(); supply != g.supply {
+		if g.supply == caughtUp {
+			demand.spreadAt.Store(new(time.Now()))
+		}
 		demand.partitions[supply].Add(1)
 		demand.partitions[g.supply].Add(-1)
 		g.supply = supply
@@ -138,6 +141,7 @@ func (m *Allocation) handle(records int) {
 	a.bytes -= m.bytes
 	a.pending += m.bytes
 	b.pending.Add(m.bytes)
+	b.handled.Add(m.bytes)
 	queued := b.queued.Add(-m.bytes)
 	a.reportDemand()
 	if queued <= b.wanted.Load() {

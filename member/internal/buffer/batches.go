@@ -1,43 +1,54 @@
 package buffer
 
 import (
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// batchStats converts bytes of memory to bytes in a fetch. The Sizer's lock guards all but observe.
-type batchStats struct {
-	sent, memory atomic.Int64 // since expansion was set
+// A volume is the size of some records, in a response and after decoding.
+type volume struct{ sent, memory int64 }
 
-	expansion float64 // memory per byte sent; 0 until enough records have arrived
-	largest   int64   // recent batch, as sent
-	largestAt time.Time
+func volumeOf(batch kgo.FetchBatchMetrics) volume {
+	const header = 61 // of a record batch
+	return volume{
+		sent:   int64(batch.CompressedBytes + header),
+		memory: int64(batch.UncompressedBytes + batch.NumRecords*(recordBytes-wireOverhead)),
+	}
 }
 
-func (s *batchStats) observe(batch kgo.FetchBatchMetrics) {
-	s.sent.Add(int64(batch.CompressedBytes + batchHeaderBytes))
-	s.memory.Add(int64(batch.UncompressedBytes + batch.NumRecords*(recordBytes-wireOverhead)))
+func (v *volume) add(other volume) {
+	v.sent += other.sent
+	v.memory += other.memory
+}
+
+// expansion returns the memory per byte sent, at least 1.
+func (v volume) expansion() float64 { return max(float64(v.memory)/float64(max(v.sent, 1)), 1) }
+
+// batchStats describes the batches of recent polls, for the partition limit. The Sizer's lock guards it.
+type batchStats struct {
+	sample    volume      // since expansion was set
+	expansion float64     // 0 until enough records have arrived
+	largest   peak[int64] // batch, as sent
 }
 
 // update is called after a poll, with the size of its largest batch.
 func (s *batchStats) update(largest int64) {
-	if s.sent.Load() >= minPartitionFetchBytes {
-		s.expansion = max(float64(s.memory.Swap(0))/float64(s.sent.Swap(0)), 1)
+	if s.sample.sent >= minPartitionFetchBytes {
+		s.expansion = s.sample.expansion()
+		s.sample = volume{}
 	}
-	now := time.Now()
-	if largest >= s.largest || now.Sub(s.largestAt) > batchMemory {
-		s.largest, s.largestAt = largest, now
-	}
+	s.largest.note(time.Now(), largest, batchMemory)
 }
 
 func (s *batchStats) isKnown() bool { return s.expansion > 0 }
 
+// size returns the bytes that a limit needs for one batch.
+func (s *batchStats) size() int64 { return s.largest.get() + batchHeaderBytes }
+
 // limitFor returns the partition limit that brings about that much memory. It is a number of whole batches, because
 // a broker sends the start of the batch that exceeds the limit, and again with the next fetch.
 func (s *batchStats) limitFor(memory int64) int64 {
-	limit := max(int64(float64(memory)/s.expansion), minPartitionFetchBytes)
-	batch := s.largest + batchHeaderBytes
-	return max(limit/batch, 1) * batch
+	limit := int64(float64(max(memory, minPartitionFetchBytes)) / s.expansion)
+	return max(limit/s.size(), 1) * s.size()
 }

@@ -12,6 +12,7 @@ type Buffer struct {
 	share   atomic.Int64 // of each partition
 	queued  atomic.Int64 // in all partitions
 	pending atomic.Int64 // likewise, of records that are handled but not finished
+	handled atomic.Int64 // the sum of all records that have left the queues
 	pinned  atomic.Int64 // responses that queued records point into
 	used    atomic.Int64 // the part of pinned that unfinished records take
 	wanted  atomic.Int64 // the value of queued that AwaitRoom waits for; 0 if it does not wait

@@ -32,7 +32,8 @@ type demand struct {
 	followed   atomic.Bool
 	flowing    atomic.Bool // the last poll had records of a backlog; a hung partition has a backlog, but gets none
 	behindAt   atomic.Pointer[time.Time]
-	partitions [supplies]atomic.Int64 // the entry for caughtUp is meaningless
+	spreadAt   atomic.Pointer[time.Time] // a further partition turned out to have a backlog
+	partitions [supplies]atomic.Int64    // the entry for caughtUp is meaningless
 
 	fetchBytes peak[int64]
 	speed      peak[float64]
@@ -46,9 +47,9 @@ func (d *demand) isMet() bool {
 }
 
 func (d *demand) note(now time.Time, g *gauge) {
-	d.fetchBytes.note(now, g.fetchBytes())
-	d.speed.note(now, g.speed())
-	d.wait.note(now, g.wait)
+	d.fetchBytes.note(now, g.fetchBytes(), peakMemory)
+	d.speed.note(now, g.speed(), peakMemory)
+	d.wait.note(now, g.wait, peakMemory)
 }
 
 // A peak is the highest recent value.
@@ -58,10 +59,11 @@ type peak[T cmp.Ordered] struct {
 	at    time.Time
 }
 
-func (p *peak[T]) note(now time.Time, value T) {
+// note replaces a value that is lower, or older than maxAge.
+func (p *peak[T]) note(now time.Time, value T, maxAge time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if value >= p.value || now.Sub(p.at) > peakMemory {
+	if value >= p.value || now.Sub(p.at) > maxAge {
 		p.value, p.at = value, now
 	}
 }
@@ -76,6 +78,8 @@ func (p *peak[T]) get() T {
 // smaller fetches would make smaller calls.
 func (b *Buffer) FollowDemand(on bool) { b.demand.followed.Store(on) }
 
+func (b *Buffer) takesWholeFetches() bool { return !b.demand.followed.Load() }
+
 // backlogShare is the share of a partition with a backlog. If these are few, they borrow half the buffer.
 func (b *Buffer) backlogShare() int64 { return max(b.Share(), b.size/2/max(b.demand.backlogs(), 1)) }
 
@@ -87,10 +91,12 @@ func (b *Buffer) checkBehind() {
 }
 
 // wasBehind reports whether a recent response has found the handlers behind.
-func (d *demand) wasBehind() bool {
-	at := d.behindAt.Load()
-	return at != nil && time.Since(*at) < behindMemory
-}
+func (d *demand) wasBehind() bool { return isRecent(d.behindAt.Load()) }
+
+// isSpreading reports whether recent responses have revealed a backlog in further partitions.
+func (d *demand) isSpreading() bool { return isRecent(d.spreadAt.Load()) }
+
+func isRecent(at *time.Time) bool { return at != nil && time.Since(*at) < behindMemory }
 
 // IsBehind reports whether the handlers do not keep up with the fetches.
 func (b *Buffer) IsBehind() bool { return isBehind(b.queued.Load(), b.size) || b.demand.wasBehind() }
@@ -101,7 +107,11 @@ func (b *Buffer) fetchBytes() (bytes int64, limited bool) {
 	if b.demand.backlogs() == 0 {
 		return b.share.Load() / fetchesPerShare, b.queued.Load() > b.size/2
 	}
-	return max(b.demand.fetchBytes.get(), b.backlogShare()/fetchesPerShare), b.demand.wasBehind()
+	share := b.backlogShare()
+	if b.demand.isSpreading() { // the partitions that have not had their turn may need their shares too
+		share = b.Share()
+	}
+	return max(b.demand.fetchBytes.get(), share/fetchesPerShare), b.demand.wasBehind()
 }
 
 // ExpectsLongPauses reports whether a partition that a poll fills can do without the next fetch. A fast handler cannot,

@@ -4,8 +4,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 const shareBytes = 6 << 20
@@ -94,7 +92,7 @@ func TestDemandIsAwaitedUntilAFastHandlerRunsLow(t *testing.T) {
 func TestDemandIsFetchedInWholeCompressedBatches(t *testing.T) {
 	const batch = 20_000
 	var stats batchStats
-	stats.observe(kgo.FetchBatchMetrics{CompressedBytes: batch - batchHeaderBytes, UncompressedBytes: 8 * batch})
+	stats.sample = volume{sent: batch, memory: 8 * batch}
 	stats.update(batch - batchHeaderBytes)
 	for memory, want := range map[int64]int64{1: batch, 23 * batch: 2 * batch, 24 * batch: 3 * batch} {
 		if got := stats.limitFor(memory); got != want {
@@ -118,14 +116,28 @@ func TestDemandLowersOnlyTheMembersOwnLimitWhileItIsBehind(t *testing.T) {
 		b, account := following()
 		receive(account, Arrival{Bytes: c.queued, Backlog: shareBytes})
 		var got int32
-		s := Sizer{buffer: b, current: fetchSizes{8 << 20, configured}, setsPartition: !c.userSet, minBytes: c.minBytes}
+		s := Sizer{buffer: b, budget: budget{buffer: b}, initial: fetchSizes{8 << 20, configured}, partition: configured, setsPartition: !c.userSet, minBytes: c.minBytes}
 		s.update = func(_, partition int32) { got = partition }
 		s.batches.expansion = 8
-		s.ObserveResponse(0, 0, nil)
+		s.ObserveResponse(0, 0)
 		if got != c.want {
 			t.Errorf("%s: got a limit of %d, want %d", name, got, c.want)
 		}
 	}
+}
+
+func TestDemandBorrowsOnlyOnceTheBacklogsAreKnown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, account := following()
+		b.Divide(100)
+		receive(account, Arrival{Bytes: 1, Backlog: shareBytes})
+		first, _ := b.fetchBytes()
+		time.Sleep(behindMemory)
+		later, _ := b.fetchBytes()
+		if share, half := b.Share()/fetchesPerShare, b.size/2/fetchesPerShare; first != share || later != half {
+			t.Errorf("got fetches of %d and then %d bytes, want %d and %d", first, later, share, half)
+		}
+	})
 }
 
 func TestDemandOfAHungPartitionDelaysNoOther(t *testing.T) {

@@ -3,7 +3,9 @@
 //
 // It does the accounting and makes the decisions. The consumer carries them out:
 //
-//   - Sizing. A [Sizer] adapts the limits of fetch requests to the handlers' speed. Unless calls would
+//   - Budgeting. Fetches start small. They grow with the handlers' speed, as far as the responses of all
+//     brokers fit beside the queues after decompression.
+//   - Sizing. A [Sizer] adapts the limit for each partition to the handlers' speed. Unless calls would
 //     shrink with the fetches, a backlog arrives in parts that are small compared with a share, after
 //     decompression. A gauge for each partition shows when they have to be larger.
 //   - Pacing. Polls wait briefly while fast handlers have enough of their backlog queued, or while a

@@ -16,7 +16,8 @@ const (
 	// maxFetchBytes arrive within the timeout of a fetch on any link on which kgo's 50 MiB do
 	// within kgo's timeout, which is longer by the difference in FetchMaxWait.
 	maxFetchBytes          = 32 << 20
-	minFetchBytes          = 1 << 20
+	smallestFetchBytes     = 4 << 10
+	minInitialBytes        = 1 << 20 // kgo would lower its partition limit to a smaller total
 	minPartitionFetchBytes = 16 << 10
 
 	// slowFetch is the read time from which a link is not given larger fetches.
@@ -26,36 +27,40 @@ const (
 	batchMemory = 10 * time.Second
 )
 
-// A Sizer adapts the limits of fetch requests, unless the user set them. Fetches grow while
-// handlers keep up, because large ones cost the broker least. Once handlers fall behind, less of each
-// partition is requested, so that the buffer feeds more partitions in parallel.
-//
-// If the buffer follows the demand, that lowers the partition limit further.
+// A Sizer adapts the limits of fetch requests, unless the user set them. The total limit follows a budget
+// of memory. Once handlers fall behind, less of each partition is requested, so that the buffer feeds more
+// partitions in parallel. If the buffer follows the demand, that lowers the partition limit further.
 type Sizer struct {
 	mu                       sync.Mutex
 	update                   func(total, partition int32)
 	buffer                   *Buffer
-	initial, current         fetchSizes
-	applied                  fetchSizes // current, lowered to the demand
-	minBytes                 int64      // kgo.FetchMinBytes; a broker delays a smaller response
+	initial, applied         fetchSizes
 	setsTotal, setsPartition bool
-	wasLarge                 bool  // the previous response
-	inSessions               int32 // the largest partition limit that a fetch session may still apply
-	batch                    int64 // the largest recent batch that the partition limit has to fit
-	batchAt                  time.Time
-	batches                  batchStats
+	minBytes                 int64 // kgo.FetchMinBytes; a broker delays a smaller response
+	maxBytes                 int64 // the highest total limit
 
-	read         atomic.Int64 // bytes since the last poll
-	slow         atomic.Bool  // the last fetch took at least slowFetch
-	largestBatch atomic.Int64 // as sent, since the last poll
+	budget budget
+	slow   bool // the last fetch took at least slowFetch
+
+	partition  int32 // the partition limit before it is lowered to the demand
+	inSessions int32 // the largest partition limit that a fetch session may still apply
+	batch      int64 // the largest recent batch that the partition limit has to fit
+	batchAt    time.Time
+	batches    batchStats
+
+	// Since the last poll.
+	read         atomic.Int64 // bytes
+	largestBatch int64        // as sent
+	full         bool         // a response took much of the total limit
 }
 
 // fetchSizes are the limits of a fetch request, in bytes.
 type fetchSizes struct{ total, partition int32 }
 
-// Options returns the client's options for the first fetch, to precede those of the user.
+// Options returns the client's options, to precede those of the user. Attach lowers their total limit, which
+// remains the highest for a slow link.
 func (s *Sizer) Options(bufferBytes int64, user []kgo.Opt) []kgo.Opt {
-	total := int32(min(max(bufferBytes/8, minFetchBytes), maxFetchBytes))
+	total := int32(min(max(bufferBytes/8, minInitialBytes), maxFetchBytes))
 	s.setsTotal = !slices.ContainsFunc(user, func(opt kgo.Opt) bool { return kgox.OptionName(opt) == "FetchMaxBytes" })
 	s.setsPartition = true
 	for _, opt := range user {
@@ -73,36 +78,61 @@ func (s *Sizer) Attach(client *kgo.Client, buffer *Buffer) {
 	defer s.mu.Unlock()
 	s.update = client.UpdateFetchMaxBytes
 	s.initial = fetchSizes{kgox.Value[int32](client, kgo.FetchMaxBytes), kgox.Value[int32](client, kgo.FetchMaxPartitionBytes)}
-	s.current = s.initial
 	s.applied = s.initial
+	s.partition = s.initial.partition
 	s.buffer = buffer
+	s.budget = budget{buffer: buffer, brokers: 1}
 	s.minBytes = int64(kgox.Value[int32](client, kgo.FetchMinBytes))
-	// kgo checks this limit only against the initial size.
-	s.setsTotal = s.setsTotal && kgox.Value[int32](client, kgo.BrokerMaxReadBytes) >= 2*maxFetchBytes
+	s.maxBytes = maxFetchBytes
+	if kgox.Value[int32](client, kgo.BrokerMaxReadBytes) < 2*maxFetchBytes { // kgo checks it only against the initial size
+		s.maxBytes = int64(s.initial.total)
+	}
+	s.applyLocked()
 }
 
-// ObserveResponse records the read of a fetch response.
-func (s *Sizer) ObserveResponse(bytes int, took time.Duration, err error) {
+// SetBrokers sets how many brokers may respond at the same time.
+func (s *Sizer) SetBrokers(n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.buffer != nil && s.budget.brokers != int64(n) {
+		s.budget.brokers = int64(n)
+		s.applyLocked()
+	}
+}
+
+// ObserveResponse records the read of a fetch response. It reports whether the response took much of the total
+// limit, so that other partitions may be waiting for their turn.
+func (s *Sizer) ObserveResponse(bytes int, took time.Duration) (full bool) {
 	s.read.Add(int64(bytes))
-	s.slow.Store(took >= slowFetch)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.buffer == nil { // a fetch has returned before Attach
-		return
+		return false
 	}
+	full = bytes >= int(min(s.applied.total, s.initial.total))/2
+	s.full = s.full || full
+	s.slow = took >= slowFetch
 	s.buffer.checkBehind()
-	if err != nil && took >= slowFetch { // no poll follows a fetch that times out
-		s.current = s.initial
-	}
+	s.budget.observeResponse(int64(bytes))
 	s.applyLocked() // the next fetch is sent before Resize
+	return full
 }
 
-// ObserveBatch records the size of a fetched batch.
-func (s *Sizer) ObserveBatch(batch kgo.FetchBatchMetrics) {
-	s.batches.observe(batch)
-	if size := int64(batch.CompressedBytes); size > s.largestBatch.Load() {
-		s.largestBatch.Store(size) // a race between brokers only makes the estimate smaller
+// ObserveBatch records the size of a fetched batch, and reports whether it exceeds the partition limit. A broker
+// returns one such batch per fetch, so other partitions may be waiting for their turn.
+func (s *Sizer) ObserveBatch(batch kgo.FetchBatchMetrics) (oversized bool) {
+	size := volumeOf(batch)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.buffer == nil {
+		return false
 	}
+	s.largestBatch = max(s.largestBatch, int64(batch.CompressedBytes))
+	s.batches.sample.add(size)
+	if changed := s.budget.observeBatch(size); changed {
+		s.applyLocked()
+	}
+	return size.sent > int64(s.applied.partition)
 }
 
 // A Load is what a poll shows, in bytes.
@@ -111,44 +141,50 @@ type Load struct {
 	queued        int64 // before the poll
 	read, decoded int64
 	largestBatch  int64
-	slow          bool
+	full          bool
 }
 
-// Resize sets the limits of the next fetches, and reports whether they need new fetch sessions.
+// IsFull reports whether a response took much of the total limit, so more partitions may be waiting.
+func (l Load) IsFull() bool { return l.full }
+
+// Resize completes a poll's load, and sets the limits of the next fetches. It reports whether they need new fetch sessions.
 //
 // A broker keeps a partition's limit in the session, and kgo sends a new limit only with a new
 // offset. So each waiting partition is fetched once more with the old limit. With a backlog in many
 // partitions, the first of them would fill the buffer and leave the other handlers idle.
-func (s *Sizer) Resize(load Load) (outdated bool) {
+func (s *Sizer) Resize(load *Load) (outdated bool) {
 	if load.decoded == 0 {
 		return false
 	}
-	load.largestBatch = s.largestBatch.Swap(0)
-	load.slow = s.slow.Load()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	load.largestBatch, s.largestBatch = s.largestBatch, 0
+	load.full, s.full = s.full, false
 	s.batches.update(load.largestBatch)
 	s.inSessions = max(s.inSessions, s.applied.partition)
-	s.current = s.next(load)
+	if s.setsPartition {
+		s.partition = s.nextPartitionLimit(*load)
+	}
 	s.applyLocked()
-	outdated = s.IsFull(load) && s.current.partition < s.inSessions/2
+	inEffect := min(s.inSessions, s.applied.total)
+	overfills := float64(inEffect)*s.batches.expansion > float64(2*load.share)
+	outdated = load.full && overfills && s.applied.partition < inEffect/2
 	if outdated {
 		s.inSessions = 0
 	}
 	return outdated
 }
 
-// IsFull reports whether a response took much of the total limit, so more partitions may be waiting.
-func (s *Sizer) IsFull(load Load) bool { return load.read >= int64(s.initial.total)/2 }
-
-// IsLarge reports whether a response was full, and took much of the buffer. Those of several brokers must not be
-// left to add up in one poll, which is never trimmed if the buffer had room before it.
-func (s *Sizer) IsLarge(load Load) bool { return s.IsFull(load) && load.decoded > load.buffer/4 }
-
 func (s *Sizer) applyLocked() {
-	next := s.current
-	if s.setsPartition && s.buffer.demand.followed.Load() {
-		next.partition = int32(min(int64(next.partition), s.demandLimit()))
+	next := s.initial
+	if s.setsPartition {
+		next.partition = s.partition
+		if s.buffer.demand.followed.Load() {
+			next.partition = int32(min(int64(s.partition), s.demandLimit()))
+		}
+	}
+	if s.setsTotal {
+		next.total = int32(s.totalLimit(int64(next.partition)))
 	}
 	if next != s.applied {
 		s.applied = next
@@ -156,7 +192,19 @@ func (s *Sizer) applyLocked() {
 	}
 }
 
-// demandLimit returns the partition limit that the handlers need. The first fetch cannot be made small: its limit
+// totalLimit adjusts the budget to the link and the user's options.
+func (s *Sizer) totalLimit(partition int64) int64 {
+	limit := min(s.budget.limit(partition, s.batches.size()), s.maxBytes)
+	if s.slow {
+		limit = min(limit, int64(s.initial.total))
+	}
+	if !s.setsPartition {
+		limit = max(limit, partition)
+	}
+	return max(limit, s.minBytes, smallestFetchBytes)
+}
+
+// demandLimit returns the partition limit that the handlers need. The first one cannot be made small: it
 // stays in the session, and each partition with a larger batch would need a fetch of its own.
 func (s *Sizer) demandLimit() int64 {
 	bytes, limited := s.buffer.fetchBytes()
@@ -169,28 +217,16 @@ func (s *Sizer) demandLimit() int64 {
 // batchHeaderBytes is at least what kgo leaves out of the size of a batch.
 const batchHeaderBytes = 128
 
-func (s *Sizer) next(load Load) fetchSizes {
-	next := s.initial
-	behind := isBehind(load.queued, load.buffer)
-	large := load.read >= int64(s.initial.total)/4
-	// Whether handlers keep up shows only after a large response.
-	if s.setsTotal && large && s.wasLarge && !behind && !load.slow {
-		// Two fetches may arrive before a handler that stops is noticed.
-		room := float64(load.buffer) * 5 / 8
-		next.total = int32(max(float64(next.total), min(room*float64(load.read)/float64(load.decoded), maxFetchBytes)))
+func (s *Sizer) nextPartitionLimit(load Load) int32 {
+	limit := max(load.share/2, minPartitionFetchBytes, s.fitBatches(load))
+	// Handlers keep up, or few partitions have a backlog and there is room. The limit grows in
+	// steps, because the queues may have run empty only for a moment.
+	large := load.full || load.read >= int64(s.initial.total)/4
+	smallBacklog := !large && load.queued <= load.buffer
+	if !isBehind(load.queued, load.buffer) || smallBacklog {
+		limit = max(limit, 2*int64(s.partition))
 	}
-	s.wasLarge = large
-	if s.setsPartition {
-		partition := max(load.share/2, minPartitionFetchBytes, s.fitBatches(load))
-		// Handlers keep up, or few partitions have a backlog and there is room. The limit grows in
-		// steps, because the queues may have run empty only for a moment.
-		smallBacklog := !large && load.queued <= load.buffer
-		if !behind || smallBacklog {
-			partition = max(partition, 2*int64(s.current.partition))
-		}
-		next.partition = int32(min(partition, int64(next.partition)))
-	}
-	return next
+	return int32(min(limit, int64(s.initial.partition)))
 }
 
 // fitBatches returns the partition limit that recent batches need. A broker returns only one batch

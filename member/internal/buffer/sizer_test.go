@@ -1,46 +1,121 @@
 package buffer
 
 import (
-	"os"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-func TestFetchSizesFollowTheLoad(t *testing.T) {
-	const KiB, MiB = 1 << 10, 1 << 20
-	initial, grown := fetchSizes{8 * MiB, MiB}, fetchSizes{8 * MiB, 128 * KiB}
-	for name, c := range map[string]struct {
-		load    Load
-		userSet bool
-		want    fetchSizes
-	}{
-		"live traffic":                {load: Load{read: KiB, decoded: 2 * KiB}, want: grown},
-		"a backlog that is handled":   {load: Load{read: 8 * MiB, decoded: 9 * MiB}, want: fetchSizes{32 * MiB, 128 * KiB}},
-		"small records":               {load: Load{read: 8 * MiB, decoded: 32 * MiB}, want: fetchSizes{10 * MiB, 128 * KiB}},
-		"compression":                 {load: Load{read: 8 * MiB, decoded: 80 * MiB}, want: grown},
-		"a slow link":                 {load: Load{read: 8 * MiB, decoded: 9 * MiB, slow: true}, want: grown},
-		"handlers fall behind":        {load: Load{read: 8 * MiB, decoded: 10 * MiB, queued: 40 * MiB}, want: fetchSizes{8 * MiB, 64 * KiB}},
-		"a batch has to fit":          {load: Load{read: 8 * MiB, decoded: 9 * MiB, queued: 70 * MiB, largestBatch: 100 * KiB}, want: fetchSizes{8 * MiB, 100*KiB + batchHeaderBytes}},
-		"a batch is far too large":    {load: Load{read: 500 * KiB, queued: 70 * MiB, largestBatch: 500 * KiB}, want: fetchSizes{8 * MiB, 64 * KiB}},
-		"one partition has a backlog": {load: Load{read: 64 * KiB, queued: 40 * MiB}, want: fetchSizes{8 * MiB, 128 * KiB}},
-		"the user's total":            {load: Load{read: 8 * MiB, decoded: 9 * MiB}, userSet: true, want: initial},
-		"the user's partition size":   {load: Load{queued: 40 * MiB}, userSet: true, want: initial},
-	} {
-		s := Sizer{initial: initial, current: fetchSizes{8 * MiB, 64 * KiB}, wasLarge: true, setsTotal: !c.userSet, setsPartition: !c.userSet}
-		c.load.buffer, c.load.share = 64*MiB, 128*KiB
-		if got := s.next(c.load); got != c.want {
-			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
-		}
+const KiB, MiB = 1 << 10, 1 << 20
+
+// newSizer returns the sizer of a member with the default buffer, whose client never connects.
+func newSizer(t *testing.T, brokers int, user ...kgo.Opt) *Sizer {
+	s := new(Sizer)
+	client, err := kgo.NewClient(append(s.Options(64*MiB, user), append(user, kgo.DisableClientMetrics())...)...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(client.Close)
+	buffer := New(64 * MiB)
+	buffer.FollowDemand(true)
+	s.Attach(client, buffer)
+	s.SetBrokers(brokers)
+	return s
+}
+
+// respond delivers a response in batches of 1 KiB.
+func respond(s *Sizer, bytes, expansion int) {
+	s.ObserveResponse(bytes, 0)
+	for range bytes / KiB {
+		s.ObserveBatch(kgo.FetchBatchMetrics{CompressedBytes: KiB - 61, UncompressedBytes: expansion * KiB})
 	}
 }
 
-func TestAFetchThatTimesOutResetsTheSizes(t *testing.T) {
-	var got fetchSizes
-	s := Sizer{buffer: New(64), initial: fetchSizes{8, 1}, current: fetchSizes{32, 1}, update: func(total, partition int32) { got = fetchSizes{total, partition} }}
-	s.ObserveResponse(20, 10*time.Second, os.ErrDeadlineExceeded)
-	if got != s.initial {
-		t.Errorf("got the sizes %+v, want %+v", got, s.initial)
+// wantTotal allows for the alignment to batches.
+func wantTotal(t *testing.T, s *Sizer, when string, want int32) {
+	t.Helper()
+	if got := s.applied.total; got < want-2*KiB || got > want+KiB {
+		t.Errorf("%s: got a total limit of %d, want about %d", when, got, want)
+	}
+}
+
+func TestTotalLimitFollowsTheBudget(t *testing.T) {
+	for name, c := range map[string]struct {
+		brokers, expansion int
+		handled, queued    int64
+		wholeFetches       bool
+		user               []kgo.Opt
+		want               int32
+	}{
+		"slow handlers":              {brokers: 1, expansion: 1, want: 8 * MiB},
+		"compression":                {brokers: 1, expansion: 16, want: 512 * KiB},
+		"compression and brokers":    {brokers: 4, expansion: 16, want: 128 * KiB},
+		"fast handlers":              {brokers: 4, expansion: 16, handled: 64 * MiB, want: 640 * KiB},
+		"the largest fetch":          {brokers: 1, expansion: 1, handled: 64 * MiB, want: maxFetchBytes},
+		"nearly full queues":         {brokers: 1, expansion: 1, queued: 76 * MiB, want: 4 * MiB},
+		"full queues":                {brokers: 1, expansion: 1, queued: 99 * MiB, want: MiB},
+		"full queues that move":      {brokers: 1, expansion: 1, queued: 99 * MiB, handled: 12 * MiB, want: 6 * MiB},
+		"whole fetches":              {brokers: 4, expansion: 16, wholeFetches: true, want: MiB},
+		"a call beyond the buffer":   {brokers: 4, expansion: 128, wholeFetches: true, want: 512 * KiB},
+		"the user's total":           {brokers: 4, expansion: 16, user: []kgo.Opt{kgo.FetchMaxBytes(50 * MiB)}, want: 50 * MiB},
+		"the user's partition limit": {brokers: 4, expansion: 16, user: []kgo.Opt{kgo.FetchMaxPartitionBytes(40 * MiB)}, want: 40 * MiB},
+		"the user's minimum":         {brokers: 4, expansion: 16, user: []kgo.Opt{kgo.FetchMinBytes(MiB)}, want: MiB},
+		"the user's read limit":      {brokers: 1, expansion: 1, handled: 64 * MiB, user: []kgo.Opt{kgo.BrokerMaxReadBytes(10 * MiB)}, want: 8 * MiB},
+	} {
+		s := newSizer(t, c.brokers, c.user...)
+		s.buffer.FollowDemand(!c.wholeFetches)
+		s.buffer.handled.Store(c.handled)
+		s.buffer.queued.Store(c.queued)
+		respond(s, 8*MiB, c.expansion)
+		wantTotal(t, s, name, c.want)
+	}
+}
+
+func TestTotalLimitGrowsAndFallsWithTheResponses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSizer(t, 2)
+		wantTotal(t, s, "at the start", 256*KiB)
+		respond(s, 256*KiB, 1)
+		wantTotal(t, s, "after one response", MiB)
+		respond(s, MiB, 1)
+		wantTotal(t, s, "after two responses", 4*MiB)
+		respond(s, 4*MiB, 8)
+		wantTotal(t, s, "before a compressed response is polled", 512*KiB)
+		respond(s, 16*MiB, 1)
+		wantTotal(t, s, "after another topic's response", 512*KiB)
+		time.Sleep(2 * batchMemory)
+		respond(s, KiB, 1)
+		wantTotal(t, s, "with live traffic", 256*KiB)
+	})
+}
+
+func TestTotalLimitFallsOnASlowLink(t *testing.T) {
+	s := newSizer(t, 1)
+	s.buffer.handled.Store(64 * MiB)
+	s.ObserveResponse(8*MiB, 10*time.Second)
+	wantTotal(t, s, "after a slow response", 8*MiB)
+}
+
+func TestPartitionLimitFollowsTheLoad(t *testing.T) {
+	for name, c := range map[string]struct {
+		load Load
+		want int32
+	}{
+		"live traffic":                {Load{read: KiB}, 128 * KiB},
+		"a backlog that is handled":   {Load{read: 8 * MiB}, 128 * KiB},
+		"handlers fall behind":        {Load{read: 8 * MiB, queued: 40 * MiB}, 64 * KiB},
+		"a small response is full":    {Load{read: 64 * KiB, queued: 40 * MiB, full: true}, 64 * KiB},
+		"a batch has to fit":          {Load{read: 8 * MiB, queued: 70 * MiB, largestBatch: 100 * KiB}, 100*KiB + batchHeaderBytes},
+		"a batch is far too large":    {Load{read: 500 * KiB, queued: 70 * MiB, largestBatch: 500 * KiB}, 64 * KiB},
+		"one partition has a backlog": {Load{read: 64 * KiB, queued: 40 * MiB}, 128 * KiB},
+	} {
+		s := Sizer{initial: fetchSizes{8 * MiB, MiB}, partition: 64 * KiB}
+		c.load.buffer, c.load.share = 64*MiB, 128*KiB
+		if got := s.nextPartitionLimit(c.load); got != c.want {
+			t.Errorf("%s: got %d, want %d", name, got, c.want)
+		}
 	}
 }
 
@@ -62,7 +137,6 @@ func TestThePartitionLimitFitsRecentBatches(t *testing.T) {
 }
 
 func TestFetchSessionsAreRenewedOnceForABacklogInManyPartitions(t *testing.T) {
-	const MiB = 1 << 20
 	for name, c := range map[string]struct {
 		load Load
 		want int
@@ -72,12 +146,14 @@ func TestFetchSessionsAreRenewedOnceForABacklogInManyPartitions(t *testing.T) {
 		"few are behind":   {Load{share: MiB / 8, read: 3 * MiB, queued: 20 * MiB}, 0},
 		"large shares":     {Load{share: 5 * MiB, read: 8 * MiB, queued: 20 * MiB}, 0},
 	} {
-		initial := fetchSizes{8 * MiB, MiB}
-		s := Sizer{buffer: New(64 * MiB), initial: initial, current: initial, applied: initial, setsTotal: true, setsPartition: true, update: func(_, _ int32) {}}
+		s := newSizer(t, 1)
+		respond(s, 8*MiB, 1) // the total limit has grown
+		s.Resize(&Load{decoded: 1})
 		c.load.buffer, c.load.decoded = 64*MiB, c.load.read
 		got := 0
 		for range 10 {
-			if s.Resize(c.load) {
+			respond(s, int(c.load.read), 1)
+			if s.Resize(&c.load) {
 				got++
 			}
 		}

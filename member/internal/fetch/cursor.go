@@ -92,28 +92,20 @@ func (c *Cursor) rewind(offset int64) {
 	xsync.Signal(c.rewinds)
 }
 
-// rewindInPlace asks for a rewind that drops nothing, and reports whether it did. It needs a backlog, because
-// kgo cannot detect truncation until the next record, and records since the last rewind, because kgo ignores
-// a repeated offset.
-func (c *Cursor) rewindInPlace() bool {
-	if !c.HasBacklog() || c.IsTrimmed() || c.rewound {
-		return false
-	}
-	c.Trim(kgo.EpochOffset{Epoch: -1, Offset: c.expected})
-	return true
+// mayAwaitCheck reports whether kgo may still have to check for truncation after a leader change.
+func (c *Cursor) mayAwaitCheck(leaderEpoch int32) bool {
+	hasEpoch := c.resumeAt.Offset == c.expected && c.resumeAt.Epoch >= 0
+	return hasEpoch && c.resumeAt.Epoch != leaderEpoch
 }
 
-// restart returns the offset that the caller must set to restart kgo's fetches without moving the partition. ok is
-// false if that could cancel kgo's check for truncation after a leader change.
-func (c *Cursor) restart(leaderEpoch int32) (at kgo.EpochOffset, ok bool) {
+// restart returns the offset that the caller must set to restart kgo's fetches without moving the partition.
+// That cancels a pending check for truncation.
+func (c *Cursor) restart() kgo.EpochOffset {
 	if c.resumeAt.Offset != c.expected { // after a seek
-		return kgo.EpochOffset{Epoch: -1, Offset: c.expected}, true
-	}
-	if c.resumeAt.Epoch >= 0 && c.resumeAt.Epoch != leaderEpoch {
-		return at, false
+		return kgo.EpochOffset{Epoch: -1, Offset: c.expected}
 	}
 	c.rewound = true
-	return c.resumeAt, true
+	return c.resumeAt
 }
 
 // SkipTo continues at next, which may be unknown, after the log was emptied.

@@ -72,39 +72,46 @@ func TestCursorReportsMissingOffsetsOnlyIfRecordsWereLost(t *testing.T) {
 
 func TestCursorIsFetchedOrRewound(t *testing.T) {
 	for name, c := range map[string]struct {
-		change             func(*Cursor)
-		following, inPlace bool
-		rewindTo           int64 // or 0
+		change    func(*Cursor)
+		following bool
+		rewindTo  int64 // or 0
 	}{
-		"a backlog":                {func(*Cursor) {}, true, true, 0},
-		"at the end":               {func(f *Cursor) { f.SetEnd(10) }, true, false, 0},
-		"at offset 0":              {func(f *Cursor) { f.Expect(0) }, true, true, 0},
-		"an older end":             {func(f *Cursor) { f.RaiseEnd(10) }, true, true, 0},
-		"new":                      {func(f *Cursor) { *f = NewCursor() }, false, false, 0},
-		"paused":                   {func(f *Cursor) { f.SetPaused(true) }, false, true, 0},
-		"trimmed":                  {trimmed, false, false, 10},
-		"rewound":                  {rewound, true, false, 0},
-		"records since the rewind": {func(f *Cursor) { rewound(f); f.Follow(new(polled(10, 11))) }, true, true, 0},
-		"a seek after a trim":      {func(f *Cursor) { rewound(f); trimmed(f); f.SetPaused(true); f.MoveTo(3, false) }, true, true, 0},
-		"a seek while stopped":     {func(f *Cursor) { f.MoveTo(3, true) }, false, true, 0},
-		"emptied":                  {func(f *Cursor) { f.SkipTo(20) }, true, false, 0},
-		"emptied after a rewind":   {func(f *Cursor) { rewound(f); f.SkipTo(20) }, false, false, 20},
-		"emptied to offset 0":      {func(f *Cursor) { rewound(f); f.SkipTo(0) }, false, false, 0},
-		"emptied to an unknown":    {func(f *Cursor) { rewound(f); f.SkipTo(-1) }, false, false, 0},
+		"a backlog":                {func(*Cursor) {}, true, 0},
+		"at the end":               {func(f *Cursor) { f.SetEnd(10) }, true, 0},
+		"at offset 0":              {func(f *Cursor) { f.Expect(0) }, true, 0},
+		"an older end":             {func(f *Cursor) { f.RaiseEnd(10) }, true, 0},
+		"new":                      {func(f *Cursor) { *f = NewCursor() }, false, 0},
+		"paused":                   {func(f *Cursor) { f.SetPaused(true) }, false, 0},
+		"trimmed":                  {trimmed, false, 10},
+		"rewound":                  {rewound, true, 0},
+		"records since the rewind": {func(f *Cursor) { rewound(f); f.Follow(new(polled(10, 11))) }, true, 0},
+		"a seek after a trim":      {func(f *Cursor) { rewound(f); trimmed(f); f.SetPaused(true); f.MoveTo(3, false) }, true, 0},
+		"a seek while stopped":     {func(f *Cursor) { f.MoveTo(3, true) }, false, 0},
+		"emptied":                  {func(f *Cursor) { f.SkipTo(20) }, true, 0},
+		"emptied after a rewind":   {func(f *Cursor) { rewound(f); f.SkipTo(20) }, false, 20},
+		"emptied to offset 0":      {func(f *Cursor) { rewound(f); f.SkipTo(0) }, false, 0},
+		"emptied to an unknown":    {func(f *Cursor) { rewound(f); f.SkipTo(-1) }, false, 0},
 	} {
 		f, _ := fetchingAt10()
 		c.change(f)
-		other, expected := *f, f.expected
+		other := *f
 		var rewindTo int64
 		if at := other.takeTrim(); at != nil {
 			rewindTo = at.Offset
 		}
-		if following, inPlace := f.IsFollowing(), f.rewindInPlace(); following != c.following || inPlace != c.inPlace || rewindTo != c.rewindTo {
-			t.Errorf("%s: got following %t, in place %t and a rewind to %d; want %t, %t and %d", name, following, inPlace, rewindTo, c.following, c.inPlace, c.rewindTo)
+		if following := f.IsFollowing(); following != c.following || rewindTo != c.rewindTo {
+			t.Errorf("%s: got following %t and a rewind to %d, want %t and %d", name, following, rewindTo, c.following, c.rewindTo)
 		}
-		if want := (kgo.EpochOffset{Epoch: -1, Offset: expected}); c.inPlace && *f.takeTrim() != want {
-			t.Errorf("%s: a rewind in place goes elsewhere, want %+v", name, want)
-		}
+	}
+}
+
+func TestCursorHasABacklogUntilTheHighestKnownEnd(t *testing.T) {
+	f, _ := fetchingAt10()
+	f.RaiseEnd(10)
+	afterOlderEnd := f.HasBacklog()
+	f.SetEnd(10)
+	if !afterOlderEnd || f.HasBacklog() {
+		t.Errorf("got a backlog after an older end: %t, and at the current end: %t; want true and false", afterOlderEnd, f.HasBacklog())
 	}
 }
 
@@ -132,7 +139,12 @@ func TestCursorRestartsUnlessTheLeaderEpochHasChanged(t *testing.T) {
 	} {
 		f, _ := fetchingAt10()
 		f.resumeAt = c.resumeAt
-		if got, ok := f.restart(3); got != c.want || ok != c.ok {
+		var got kgo.EpochOffset
+		ok := !f.mayAwaitCheck(3)
+		if ok {
+			got = f.restart()
+		}
+		if got != c.want || ok != c.ok {
 			t.Errorf("%s: got %+v and %t, want %+v and %t", name, got, ok, c.want, c.ok)
 		}
 	}

@@ -11,7 +11,8 @@
 // Offsets are set only between two polls, when all polled records are queued. That cancels the fetches
 // from all brokers, so apart from a seek it happens in only two cases:
 //
-//   - A rewind fetches trimmed records again, once every broker had time to complete a fetch.
+//   - A rewind fetches trimmed records again, once every broker had time to complete a fetch. A renewal is a rewind
+//     that moves nothing, and replaces the limits that brokers keep in their fetch sessions.
 //   - A wake-up ends a fetch that delays a newly assigned or resumed partition, if reconnecting is faster
 //     and the broker accepts new connections.
 //

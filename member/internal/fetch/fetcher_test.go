@@ -92,7 +92,7 @@ func TestPauseLastsUntilThereIsRoomOrThePartitionIsRemoved(t *testing.T) {
 		p.cursor.SetPaused(false)
 		f.Resume(p)
 		check("trimmed", true)
-		f.rewind(false)
+		f.rewind()
 		check("rewound", false)
 
 		f.dispatch(oneRecord(), false)

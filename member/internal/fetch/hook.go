@@ -24,15 +24,14 @@ type Hook struct {
 	refusals sideclient.RefusalHook
 
 	// Set by attach, with mu held.
-	maxWait  time.Duration // kgo.FetchMaxWait
-	maxBytes int32         // kgo.FetchMaxBytes
-	timeout  time.Duration // a little after kgo's for a fetch, so that the hook sees the failure
-	changed  chan struct{} // capacity 1: a broker was updated
+	maxWait time.Duration // kgo.FetchMaxWait
+	timeout time.Duration // a little after kgo's for a fetch, so that the hook sees the failure
+	changed chan struct{} // capacity 1: a broker was updated
 
-	mu        sync.Mutex
-	brokers   map[int32]*broker
-	failure   blocked.TimedError // the last fetch without a response, which kgo retries without reporting it
-	saturated time.Time          // when a response last took much of maxBytes
+	mu         sync.Mutex
+	brokers    map[int32]*broker
+	failure    blocked.TimedError // the last fetch without a response, which kgo retries without reporting it
+	partitions int                // that the member owns
 }
 
 // Defaults returns the options to put before the user's.
@@ -46,7 +45,6 @@ func (h *Hook) attach(client *kgo.Client, queues *buffer.Buffer) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.maxWait = kgox.Value[time.Duration](client, kgo.FetchMaxWait)
-	h.maxBytes, _ = h.sizes.Initial()
 	h.timeout = h.maxWait + kgox.Value[time.Duration](client, kgo.RequestTimeoutOverhead) + pollAllowance
 	h.changed = make(chan struct{}, 1)
 }
@@ -79,19 +77,25 @@ func (h *Hook) OnBrokerWrite(to kgo.BrokerMetadata, key int16, _ int, _, _ time.
 	h.update(to.NodeID, func(b *broker, now time.Time) {
 		b.metadata = to
 		b.fetchSent(now, h.timeout)
+		h.useLocked(b, now)
 	})
 }
 
 // OnBrokerRead implements kgo.HookBrokerRead.
-func (h *Hook) OnBrokerRead(_ kgo.BrokerMetadata, key int16, bytes int, _, took time.Duration, err error) {
-	if kmsg.Key(key) == kmsg.Fetch {
-		h.sizes.ObserveResponse(bytes, took, err)
+func (h *Hook) OnBrokerRead(from kgo.BrokerMetadata, key int16, bytes int, _, took time.Duration, _ error) {
+	if kmsg.Key(key) != kmsg.Fetch {
+		return
+	}
+	if full := h.sizes.ObserveResponse(bytes, took); full {
+		h.update(from.NodeID, (*broker).limitReached)
 	}
 }
 
 // OnFetchBatchRead implements kgo.HookFetchBatchRead.
-func (h *Hook) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, _ int32, batch kgo.FetchBatchMetrics) {
-	h.sizes.ObserveBatch(batch)
+func (h *Hook) OnFetchBatchRead(from kgo.BrokerMetadata, _ string, _ int32, batch kgo.FetchBatchMetrics) {
+	if oversized := h.sizes.ObserveBatch(batch); oversized {
+		h.update(from.NodeID, (*broker).limitReached)
+	}
 }
 
 // OnBrokerE2E implements kgo.HookBrokerE2E.
@@ -114,9 +118,7 @@ func (h *Hook) fetchEnded(node int32, e2e kgo.BrokerE2E) {
 			h.failure = blocked.TimedError{Err: fmt.Errorf("broker %d: %w", node, err), At: now}
 		default:
 			b.fetchSucceeded(now, e2e.DurationE2E(), h.maxWait)
-			if e2e.BytesRead >= int(h.maxBytes)/2 {
-				h.saturated = now
-			}
+			b.countResponse(now, h.partitions)
 		}
 	})
 }
@@ -125,7 +127,33 @@ func (h *Hook) fetchEnded(node int32, e2e kgo.BrokerE2E) {
 func (h *Hook) facts() blocked.Facts {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return blocked.Facts{LastWire: h.failure, Saturated: h.saturated, LastRefusal: h.refusals.Last()}
+	facts := blocked.Facts{LastWire: h.failure, LastRefusal: h.refusals.Last()}
+	for _, b := range h.brokers {
+		if !b.saturated.IsZero() {
+			facts.Turns = append(facts.Turns, blocked.Turns{Saturated: b.saturated, Served: b.served})
+		}
+	}
+	return facts
+}
+
+// expect announces fetches from a leader, for a member that owns that many partitions.
+func (h *Hook) expect(leader int32, partitions int) {
+	h.update(leader, func(b *broker, now time.Time) {
+		h.partitions = partitions
+		h.useLocked(b, now)
+	})
+}
+
+// useLocked counts a broker among those that share the memory for responses.
+func (h *Hook) useLocked(b *broker, now time.Time) {
+	b.used = now
+	inUse := 0
+	for _, b := range h.brokers {
+		if now.Sub(b.used) < brokerMemory {
+			inUse++
+		}
+	}
+	h.sizes.SetBrokers(inUse)
 }
 
 // refusal returns the last connection that a broker refused or let time out, unless a fetch has succeeded since.

@@ -54,11 +54,10 @@ func (r *resumptions) starved() (parts []Partition, leader broker) {
 	for p, resumed := range r.since {
 		cursor, state := snapshot(p)
 		node, epoch, _ := r.client.PartitionLeader(p.ID().Topic, p.ID().Partition)
-		_, restartable := cursor.restart(epoch) // of a copy
 		left := r.hook.maxWait - time.Since(brokers[node].sent)
 		parked := left > toleratedWait && worthCanceling(brokers, node, resumed, r.hook.maxWait)
 		switch {
-		case !state.Open || !cursor.IsFollowing() || !restartable || !parked:
+		case !state.Open || !cursor.IsFollowing() || cursor.mayAwaitCheck(epoch) || !parked:
 			delete(r.since, p)
 		case state.Queued:
 			xsync.Signal(r.pending)

@@ -5,7 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/xtime"
+	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // rewindInterval is the least time between two rewinds, each of which cancels kgo's fetches.
@@ -17,11 +19,8 @@ const rewindInterval = time.Second
 // apply to everything that cancels fetches repeatedly.
 func (f *Fetcher) rewindTrimmed(halted <-chan struct{}) {
 	for {
-		renew := false
 		select {
 		case <-f.rewinds:
-		case <-f.renewals:
-			renew = true
 		case <-f.resumptions.pending:
 			if !f.wakeResumed(halted) {
 				return
@@ -33,28 +32,29 @@ func (f *Fetcher) rewindTrimmed(halted <-chan struct{}) {
 		if !f.cfg.Hook.awaitHolds(halted) {
 			return
 		}
-		f.polls.between(func() { f.rewind(renew) })
+		f.polls.between(func() {
+			rewound := f.rewind()
+			if f.renewal != nil && !rewound {
+				f.renew(*f.renewal)
+			}
+			f.renewal = nil
+		})
 		if !xtime.SleepOrStop(rewindInterval, halted) {
 			return
 		}
 	}
 }
 
-// rewind moves kgo to the first dropped record of each trimmed partition. If renew is true, it also rewinds
-// one partition in place.
-func (f *Fetcher) rewind(renew bool) {
+// rewind moves kgo to the first dropped record of each trimmed partition, and reports whether there was one.
+func (f *Fetcher) rewind() bool {
 	var trimmed []Partition
 	offsets := make(map[string]map[int32]kgo.EpochOffset)
 	for _, p := range f.list() {
 		var at *kgo.EpochOffset
 		p.WithCursor(func(c *Cursor, s State) {
-			if !s.Open {
-				return
+			if s.Open {
+				at = c.takeTrim()
 			}
-			if renew && s.Queued {
-				renew = !c.rewindInPlace()
-			}
-			at = c.takeTrim()
 		})
 		if at == nil {
 			continue
@@ -67,9 +67,39 @@ func (f *Fetcher) rewind(renew bool) {
 		trimmed = append(trimmed, p)
 	}
 	if len(trimmed) == 0 {
-		return
+		return false
 	}
 	f.unpause(trimmed...) // first, or kgo's next fetch may lack them
 	f.cfg.Hook.resetHolds()
 	f.cfg.Client.SetOffsets(offsets)
+	return true
+}
+
+// A renewal asks for new fetch sessions. kgo starts them only if an offset is set, which cancels that partition's
+// check for truncation. A partition that got records from its current leader has no such check pending.
+type renewal struct {
+	partition   Partition
+	leaderEpoch int32 // when it got records, which may have been written under an earlier leader
+}
+
+// requestRenewal takes a partition that the last poll had records for.
+func (f *Fetcher) requestRenewal(p Partition) {
+	_, epoch := f.leaderOf(p)
+	f.renewal = &renewal{partition: p, leaderEpoch: epoch}
+	xsync.Signal(f.rewinds)
+}
+
+// renew starts new fetch sessions without moving a partition. After a leader change or a revocation, kgo does that itself.
+func (f *Fetcher) renew(r renewal) {
+	if _, epoch := f.leaderOf(r.partition); epoch != r.leaderEpoch {
+		return
+	}
+	offsets := make(map[kgox.TopicPartition]kgo.EpochOffset)
+	r.partition.WithCursor(func(c *Cursor, s State) {
+		if s.Open && c.Next() >= 0 {
+			offsets[r.partition.ID()] = c.restart()
+		}
+	})
+	f.cfg.Hook.resetHolds()
+	kgox.RestartFetches(f.cfg.Client, offsets)
 }

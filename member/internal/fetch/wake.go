@@ -95,7 +95,7 @@ func (f *Fetcher) delayed(a *assignment) (ready map[kgox.TopicPartition]kgo.Epoc
 	waits := false
 	for p, start := range a.starts {
 		tp := p.ID()
-		leader, epoch, _ := f.cfg.Client.PartitionLeader(tp.Topic, tp.Partition)
+		leader, epoch := f.leaderOf(p)
 		checksTruncation := start.Epoch >= 0 && start.Epoch != epoch // kgo does, before its first fetch
 		if checksTruncation || !awaitsFirstRecord(p, start.Offset) {
 			continue
@@ -150,10 +150,10 @@ func (f *Fetcher) restartStarved() {
 	offsets := make(map[kgox.TopicPartition]kgo.EpochOffset)
 	for _, p := range starved {
 		tp := p.ID()
-		_, epoch, _ := f.cfg.Client.PartitionLeader(tp.Topic, tp.Partition)
+		_, epoch := f.leaderOf(p)
 		p.WithCursor(func(c *Cursor, _ State) {
-			if at, ok := c.restart(epoch); ok {
-				offsets[tp] = at
+			if !c.mayAwaitCheck(epoch) {
+				offsets[tp] = c.restart()
 			}
 		})
 	}

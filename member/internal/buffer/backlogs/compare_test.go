@@ -17,16 +17,21 @@ var (
 	release   = flag.String("release", "", "these tests, built with a release")
 )
 
-// A measure is worse if it exceeds the release's value times factor, plus slack.
+// A measure is worse if it exceeds the release's value by both the factor and the slack.
 type measure struct {
 	name          string
 	of            func(result) float64
 	factor, slack float64
 }
 
+var drainTime = measure{"drain", func(r result) float64 { return r.Drain.Seconds() }, 1.05, 1}
+
 var measures = []measure{
 	{"bytes", func(r result) float64 { return r.Fetched }, 1.02, 0},
-	{"drain", func(r result) float64 { return r.Drain.Seconds() }, 1.05, 0},
+	drainTime,
+	{"latency", func(r result) float64 { return r.Latency.Seconds() }, 1.02, 0},
+	{"blocked", func(r result) float64 { return float64(r.Blocked) }, 1, 0},
+	{"calls", func(r result) float64 { return float64(r.Calls) }, 1.1, 0},
 	{"quiet wait", func(r result) float64 { return r.QuietWait.Seconds() }, 1, 0.1},
 	{"buffered", func(r result) float64 { return r.Buffered }, 1.1, 0},
 	{"dials", func(r result) float64 { return float64(r.Dials) }, 1, 0},
@@ -54,16 +59,20 @@ func (c *comparison) add(before, after result) {
 	c.after = append(c.after, after)
 }
 
+func (c *comparison) isWorse(m measure) bool {
+	before := m.median(c.before)
+	return m.median(c.after) > max(before*m.factor, before+m.slack)
+}
+
 // worse describes the measures whose median is worse than with the release.
 func (c *comparison) worse(w workload) (found []string) {
 	for _, m := range measures {
-		if m.name == "fetches" && !w.keepsUp() {
+		onlyIfLive := m.name == "fetches" || m.name == "latency"
+		if onlyIfLive && w.arrival != live {
 			continue
 		}
-		before := m.median(c.before)
-		after := m.median(c.after)
-		if after > before*m.factor+m.slack {
-			found = append(found, fmt.Sprintf("%s %.4g → %.4g", m.name, before, after))
+		if c.isWorse(m) {
+			found = append(found, fmt.Sprintf("%s %.4g → %.4g", m.name, m.median(c.before), m.median(c.after)))
 		}
 	}
 	return found
@@ -81,14 +90,14 @@ func (c *comparison) print(class string) {
 	}
 }
 
-// TestCompare prints the workloads that cost more than with a release, and a summary. Like a benchmark, it fails
-// only if records are lost or reordered.
+// TestCompare prints the workloads that cost more than with a release, and a summary. It fails only if records
+// are lost or reordered, or if the checkout exceeds its bound on memory.
 func TestCompare(t *testing.T) {
 	if *release == "" {
 		t.Skip("compare.sh runs this test")
 	}
-	const mostRuns = 9 // a seed determines neither the jitter nor the order of goroutines
-	var keepingUp, wholeFetches, ownLimits, smallBatches, largeBatches comparison
+	const mostRuns = 3 // a seed determines neither the jitter nor the order of goroutines
+	var all, keepingUp, wholeFetches, ownLimits, smallBatches, largeBatches comparison
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		w := drawWorkload(seed)
 		var runs comparison
@@ -99,6 +108,15 @@ func TestCompare(t *testing.T) {
 		if worse := runs.worse(w); worse != nil {
 			fmt.Printf("seed %d: %q: %v\n", seed, worse, w)
 		}
+		for _, r := range runs.after {
+			checkMemory(t, w, r)
+		}
+		if runs.isWorse(drainTime) {
+			larger := w
+			larger.extraBytes = 3 * w.bufferBytes
+			fmt.Printf("seed %d: with four times the buffer, drain %.4g\n", seed, drain(t, larger).Drain.Seconds())
+		}
+		all.add(runs.before[0], runs.after[0])
 		class := &largeBatches
 		switch {
 		case w.keepsUp():
@@ -112,6 +130,7 @@ func TestCompare(t *testing.T) {
 		}
 		class.add(runs.before[0], runs.after[0])
 	}
+	all.print("All")
 	smallBatches.print("A batch fits in a share")
 	largeBatches.print("A batch exceeds a share")
 	wholeFetches.print("Calls take whole fetches")

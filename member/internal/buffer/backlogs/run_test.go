@@ -33,6 +33,7 @@ type result struct {
 	Blocked      int           // the most partitions that were reported as blocked by their fetches
 	Fetches      int
 	Dials        int
+	Calls        int
 	LargestCall  int
 	Transactions int
 }
@@ -108,6 +109,15 @@ func drain(t *testing.T, w workload) (res result) {
 	return res
 }
 
+// checkMemory fails the test if the member has held more than Config.BufferBytes promises.
+func checkMemory(t *testing.T, w workload, got result) {
+	t.Helper()
+	hasOwnLimits := w.limits != userLimits{}
+	if most := w.mostBuffered(got); got.Buffered > most && !hasOwnLimits {
+		t.Errorf("%v: got %.2f buffers of records, want at most %.2f", w, got.Buffered, most)
+	}
+}
+
 func serve(t *testing.T, w workload, logs []log) (*kafkatest.Cluster, *greynet.Link) {
 	t.Cleanup(func() { time.Sleep(time.Minute) }) // for the fetches that brokers still hold
 	cluster := kafkatest.NewCluster(t, kfake.NumBrokers(w.brokers), kfake.SeedTopics(int32(len(logs)), "in"), kfake.SeedTopics(1, "out"))
@@ -118,7 +128,7 @@ func serve(t *testing.T, w workload, logs []log) (*kafkatest.Cluster, *greynet.L
 	}
 	link := greynet.New(func(ctx context.Context, c *greynet.Conn) (greynet.Broker, error) {
 		conn, err := cluster.Dial(ctx, "tcp", c.Address)
-		return &broker{fake: conn, logs: logs}, err
+		return &broker{fake: conn, logs: logs, isStuck: w.isStuck}, err
 	})
 	t.Cleanup(link.Close)
 	link.SetLatency(w.roundTrip, w.roundTrip/20)
@@ -143,7 +153,7 @@ func startOwner(t *testing.T, cluster *kafkatest.Cluster) {
 }
 
 func (r *run) start(client []kgo.Opt) {
-	cfg := member.Config{Group: "g", Topics: []string{"in"}, Client: client, BufferBytes: int64(r.bufferBytes)}
+	cfg := member.Config{Group: "g", Topics: []string{"in"}, Client: client, BufferBytes: int64(r.bufferBytes + r.extraBytes)}
 	cfg.Logger = slog.New(slog.DiscardHandler)
 	if r.arrival == assigned {
 		cfg.Traits.MaxPartitions = 1 // which is exceeded once the member is alone
@@ -217,6 +227,7 @@ func (r *run) Handle(_ context.Context, records []*kgo.Record) error {
 	time.Sleep(r.nextCallTime(records[0].Partition))
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.result.Calls++
 	r.result.LargestCall = max(r.result.LargestCall, len(records))
 	for _, record := range records {
 		r.finishLocked(record.Partition, record.Offset)

@@ -45,7 +45,7 @@ const (
 	assigned arrival = "assigned later" // another member owns all partitions but one until then
 )
 
-// A change happens when a quarter of the records are handled.
+// A change happens after a quarter of the records.
 type change string
 
 const (
@@ -65,6 +65,7 @@ type workload struct {
 	brokers     int
 	roundTrip   time.Duration
 	bufferBytes int
+	extraBytes  int // added to Config.BufferBytes, for the same backlog and handlers
 	buffers     int // in the backlog
 	arrival     arrival
 	change      change
@@ -72,6 +73,7 @@ type workload struct {
 	busy        int
 	skew        float64 // the busy partition i has a backlog in proportion to (i+1)^-skew
 	hung, quiet bool
+	stuck       bool // the broker never returns the records of the hung partition
 
 	recordBytes int
 	batchBytes  int   // at most, before compression
@@ -126,7 +128,9 @@ func drawWorkload(seed int) workload {
 	w.recordBytes = max(w.recordBytes, w.buffers*w.bufferBytes/mostRecords)
 	switch r.IntN(16) {
 	case 0:
-		w = w.withManyPartitions()
+		if w.style != transacted { // which needs a producer for each partition
+			w = w.withManyPartitions()
+		}
 	case 1:
 		w = w.withTinyRecords()
 	}
@@ -175,6 +179,8 @@ func (w workload) partitions() int {
 
 func (w workload) isHung(partition int32) bool { return w.hung && int(partition) == w.busy }
 
+func (w workload) isStuck(partition int32) bool { return w.stuck && w.isHung(partition) }
+
 func (w workload) isQuiet(partition int32) bool { return w.quiet && int(partition) == w.partitions()-1 }
 
 func (w workload) recordsPerBuffer() int { return w.bufferBytes / (w.recordBytes + recordOverhead) }
@@ -187,7 +193,7 @@ func (w workload) batchFits() bool { return w.recordsPerBatch() <= w.recordsPerB
 func (w workload) keepsUp() bool { return w.arrival == live || (w.perBuffer == 0 && w.change != hangs) }
 
 // mostBuffered returns how many buffers of records the member may hold.
-func (w workload) mostBuffered() float64 {
+func (w workload) mostBuffered(r result) float64 {
 	perBroker := w.recordsPerBatch()
 	if w.style.takesWholeFetches() {
 		perBroker = MiB * w.ratio / w.recordBytes
@@ -196,7 +202,11 @@ func (w workload) mostBuffered() float64 {
 	if w.style == sink { // its batches are in addition to the buffer
 		records += 2 * w.maxBatch
 	}
-	return 3 + float64(records)/float64(w.recordsPerBuffer())
+	most := 3 + float64(records)/float64(w.recordsPerBuffer())
+	if w.change == compressionRises {
+		most += r.InFlight
+	}
+	return most
 }
 
 // portion returns a partition's part of the backlog.

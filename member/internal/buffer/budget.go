@@ -1,0 +1,131 @@
+package buffer
+
+import "time"
+
+const (
+	// assumedExpansion is the memory per fetched byte at which the first responses would fill the buffer. Tiny
+	// records that compress well reach it.
+	assumedExpansion = 128
+
+	// fetchGrowth is how many times larger than any recent response a fetch may be.
+	fetchGrowth = 4
+
+	// handledPeriod is the shortest time over which handled records are counted. It covers a paced poll.
+	handledPeriod = maxPollDelay * 5 / 4
+
+	// minRoom keeps a small BufferBytes from making fetches so small that they cost speed, but save little memory.
+	minRoom = 1 << 20
+
+	// samplesPerBuffer sets how many records the expansion is measured over. One odd batch must not decide it.
+	samplesPerBuffer = 16
+)
+
+// A budget decides how much memory the next responses of all brokers may take together, after decompression.
+// kgo holds one response for each broker, and has one limit for all of them. The Sizer's lock guards it.
+type budget struct {
+	buffer  *Buffer
+	brokers int64
+
+	sample    volume
+	expansion peak[float64] // of complete samples; the highest counts, because topics differ
+	response  peak[int64]   // in bytes as sent
+
+	// Buffer.handled at the start of the previous and of the current period.
+	handledAtPrevious, handledAtCurrent int64
+	periodStart                         time.Time
+}
+
+func (b *budget) observeResponse(bytes int64) {
+	now := time.Now()
+	b.response.note(now, bytes, batchMemory)
+	if now.Sub(b.periodStart) > handledPeriod {
+		b.handledAtPrevious = b.handledAtCurrent
+		b.handledAtCurrent = b.buffer.handled.Load()
+		b.periodStart = now
+	}
+}
+
+// observeBatch reports whether the expansion may have changed.
+func (b *budget) observeBatch(batch volume) (changed bool) {
+	b.sample.add(batch)
+	if b.sample.memory < b.buffer.size/samplesPerBuffer {
+		return b.expansion.get() == 0
+	}
+	b.expansion.note(time.Now(), b.sample.expansion(), batchMemory)
+	b.sample = volume{}
+	return true
+}
+
+// toWire returns how many bytes of a response take that much memory.
+func (b *budget) toWire(memory int64) int64 {
+	expansion := b.expansion.get()
+	if expansion == 0 {
+		expansion = b.sample.expansion()
+	}
+	return int64(float64(memory) / expansion)
+}
+
+// perBroker returns the limit at which the responses of all brokers together take that much memory.
+func (b *budget) perBroker(memory int64) int64 { return b.toWire(memory / b.brokers) }
+
+// free returns the memory that the queues leave for responses. It is negative if they are overfull.
+func (b *budget) free() int64 {
+	ceiling := b.buffer.size + b.buffer.size/4
+	if b.buffer.takesWholeFetches() { // a few large calls fill the buffer, and other partitions need records too
+		ceiling += b.buffer.size
+	}
+	return ceiling - b.buffer.queued.Load()
+}
+
+// room returns the memory for the next responses. It grows with the handlers' speed. Once the queues are full, it
+// replaces only the handled records, and leaves a little for partitions that have none.
+func (b *budget) room() int64 {
+	size := b.buffer.size
+	handled := b.buffer.handled.Load() - b.handledAtPrevious
+	wanted := clamp(2*handled, size/8, size*5/8)
+	replacement := clamp(handled/2, size/64, size/4)
+	return clamp(b.free(), max(replacement, minRoom), wanted)
+}
+
+// limit returns the total limit of a fetch, given the partition limit and the size of a producer batch.
+func (b *budget) limit(partition, batch int64) int64 {
+	limit := max(b.perBroker(b.room()), b.forOnePartition(partition, batch))
+	return min(align(limit, partition, batch), b.growthLimit())
+}
+
+// forOnePartition returns the limit that one partition needs, even if the other brokers have nothing to send.
+func (b *budget) forOnePartition(partition, batch int64) int64 {
+	if b.buffer.takesWholeFetches() {
+		return min(partition, b.toWire(b.buffer.size))
+	}
+	demanded := min(partition, b.toWire(b.buffer.demand.fetchBytes.get()), b.perBroker(b.free()))
+	oneBatch := min(batch, b.perBroker(b.buffer.size/4))
+	return max(demanded, oneBatch)
+}
+
+// growthLimit keeps fetches small while responses are. The expansion of live traffic says little about that of a
+// burst, whose larger batches compress better.
+func (b *budget) growthLimit() int64 {
+	first := b.buffer.size / b.brokers / assumedExpansion
+	return max(first, fetchGrowth*b.response.get())
+}
+
+// align rounds a total limit down, so that it cuts off neither a partition's records nor a batch. After whole
+// partitions, it leaves a gap that is too small for a backlog, so that quiet partitions need not wait for their turn.
+func align(limit, partition, batch int64) int64 {
+	if limit < partition {
+		return roundDown(limit, batch)
+	}
+	gap := min(batch/2, minPartitionFetchBytes)
+	return roundDown(limit, max(partition, batch)) + gap
+}
+
+// roundDown returns a multiple of unit, unless n is less than one.
+func roundDown(n, unit int64) int64 {
+	if n < unit {
+		return n
+	}
+	return n - n%unit
+}
+
+func clamp(n, low, high int64) int64 { return max(low, min(n, high)) }
