@@ -16,7 +16,7 @@ CI_TESTS := extended race simulate compare-releases integration vet-platforms
 LONG_TESTS := compat compare compare-balance full fuzz mutate predict soak
 BENCHMARKS := bench cost bench-deploy bench-failover bench-failure bench-inspect bench-skew bench-transact
 RELEASING := vulncheck release-snapshot playground
-.PHONY: $(EVERYDAY) $(CI_TESTS) $(LONG_TESTS) $(BENCHMARKS) $(RELEASING) unit-root unit-large unit-others
+.PHONY: $(EVERYDAY) $(CI_TESTS) $(LONG_TESTS) $(BENCHMARKS) $(RELEASING) unit-root unit-samples unit-large unit-others
 
 describe = echo '$(1)'; for target in $(2); do printf '  %-18s' $$target; sed -n "s/^$$target:.*\#\# //p" Makefile; done
 
@@ -45,11 +45,12 @@ playground: ## build the `groupctl demo --web` page as a static site
 	cp cmd/groupctl/internal/web/wasm/*.js "$$(go env GOROOT)/lib/wasm/wasm_exec.js" $(PLAYGROUND)
 
 # The smoke test mostly waits for elections, so the unit tests compile meanwhile.
-test: $(BIN)/gotestsum ## the root module's unit tests, and the smoke test on a real Kafka; needs only Go and Docker
+test: $(BIN)/gotestsum ## the unit tests of the libraries and groupctl, and the smoke test on a real Kafka; needs only Go and Docker
 	@rm -rf .cache/tests
 	@$(MAKE) --no-print-directory -j2 unit-root smoke SIZE=-short
 
 extended: $(BIN)/gotestsum ## what CI runs after `make test`: the remaining unit tests, the race detector, simulations, random programs and the other tests on a real Kafka
+	@$(MAKE) --no-print-directory unit-samples
 	@$(MAKE) --no-print-directory unit-large
 	@$(MAKE) --no-print-directory unit-others
 	@$(MAKE) --no-print-directory -j2 race simulate
@@ -73,21 +74,29 @@ RACE := -race -cpu 1
 HEAVY := ./member/internal/buffer/... ./inspect ./inspect/scenarios ./inspect/act ./inspect/deadletters ./inspect/metrics ./cmd/groupctl/... ./docs/... ./examples/...
 
 # Fewer garbage collections make both the compiler and the tests faster.
-test unit-root unit-large unit-others smoke race simulate: export GOGC ?= 400
+test unit-root unit-samples unit-large unit-others smoke race simulate: export GOGC ?= 400
 
 # Debug information takes a quarter of the compiler's time. Through GOFLAGS, the tests that build examples
 # and snippets share their compiled packages with the other tests.
 SHARED_BUILD := $(shell go env GOFLAGS) -tags=synctests -gcflags=github.com/groupkit/...=-dwarf=false
-lint unit-root unit-large unit-others race simulate compare compare-releases compat: export GOFLAGS := $(SHARED_BUILD)
+lint unit-root unit-samples unit-large unit-others race simulate compare compare-releases compat: export GOFLAGS := $(SHARED_BUILD)
 
 # Virtual time is cheapest on one CPU.
 UNIT := -cpu 1 $(TAGS) -timeout 20m
 
-unit: unit-root unit-others ## the tests of all modules that need neither Kafka nor Java
+unit: unit-root unit-samples unit-others ## the tests of all modules that need neither Kafka nor Java
+
+# The libraries and groupctl, whose tests `make test` runs.
+PRODUCT := ./assign/... ./cmd/... ./inspect/... ./internal/... ./member/...
 
 # Packages start in the order in which they are named, and member/scenarios takes longest.
 unit-root:
-	@scripts/gotest.sh $(UNIT) $(SIZE) ./member/scenarios ./...
+	@scripts/gotest.sh $(UNIT) $(SIZE) ./member/scenarios $(PRODUCT)
+
+# The tests of the manual, the examples and the alert rules build programs or download promtool, which would slow down
+# a first `make test`. This target takes every package outside PRODUCT, so that CI cannot miss a new folder.
+unit-samples:
+	@scripts/gotest.sh $(UNIT) $$(go list ./... | grep -vxF "$$(go list $(PRODUCT))")
 
 unit-large:
 	@scripts/full-size.sh $(UNIT)
