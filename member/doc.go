@@ -28,7 +28,7 @@
 //   - [NewHooks] adds assignors and Lead to your own kgo client. You keep the poll loop.
 //   - [Elect] elects a leader among processes, which need not consume.
 //
-// Select the style of handler by its work:
+// Choose the kind of handler by the work that it does:
 //
 //	Work                                   Use
 //	one record at a time                   Each

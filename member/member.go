@@ -71,8 +71,9 @@ type Member struct {
 }
 
 // Client returns the member's kgo client, for producing and for your own
-// requests. Do not use it to poll, commit, pause or leave. After its LeaveGroup,
-// the member neither rejoins nor stops, and reports that in [Health.Err].
+// requests. Do not use it to poll, commit, pause or leave. If you call its
+// LeaveGroup, the member keeps running but never rejoins, and reports that in
+// [Health.Err].
 //
 // [Member.Close] closes the client; if anything else closes it, Run returns
 // kgo.ErrClientClosed. Do not use it to join another group: kgo sends all
@@ -82,11 +83,13 @@ type Member struct {
 // The client's CommittedOffsets and UncommittedOffsets do not know of the
 // member's commits; use [Member.Partitions].
 //
-// For a handler's output, prefer [Member.Produce]. A record that the client
-// produces with a running handler's context, or a context derived from it, is
-// that call's output too. The commit and the partition's next call wait until
-// the brokers have acknowledged it. What happens when such a write fails depends
-// on the timing:
+// # Producing
+//
+// For a handler's output, prefer [Member.Produce]. If you produce through the
+// client with a running handler's context, or a context derived from it, the
+// member also treats the record as that call's output. The commit and the
+// partition's next call wait until the brokers have acknowledged it. What
+// happens when such a write fails depends on the timing:
 //
 //   - If it fails after the handler has returned, the member treats the call as
 //     failed, as if the handler had returned an error.
@@ -95,20 +98,29 @@ type Member struct {
 //     the handler returns nil, the input is committed without the output, and
 //     the member emits [EventProduceFailed].
 //
-// Produce unrelated records with a context from [Untracked] or Lead. A record with
-// any other context may be the output of any call that is running at that moment,
-// so it holds back their commits. If the write fails, their records are
-// redelivered after [Config.Backoff], without using up an attempt. A write that
-// fails while the handler is running causes only one redelivery; after that,
-// the handler's result stands. If OnFailure was running, its [Skip] of several
-// records waits for the write. Close flushes all records.
+// To produce records that are not a handler's output, use a context from
+// [Untracked], or the context of Lead. Close flushes all records.
 //
-// There is one exception, for such a record that is rejected as too large or
-// invalid. If only one handler call was running when it was produced, and it
-// failed after the handler or the function of [Each] had returned, the member
-// searches that call's records by halves. The input whose output is rejected
-// again uses an attempt, unless other calls had such records in flight for the
-// same topic. Its error is never [Permanent].
+// With any other context, such as context.Background(), the member cannot tell
+// which handler call produced the record. It therefore treats the record as
+// possible output of every call that is running at that moment:
+//
+//   - The input records of these calls are not committed until the write
+//     succeeds. If OnFailure was running and returns [Skip] for several
+//     records, that decision waits for the write too.
+//   - If the write fails, the input records are redelivered after
+//     [Config.Backoff]. This does not count toward [Config.Attempts].
+//   - If the write fails while the handler is still running, the input records
+//     are redelivered only once. After that, the member accepts the handler's
+//     result.
+//
+// Such a write can count toward Attempts in one case: the record is rejected as
+// too large or invalid, only one handler call was running when it was produced,
+// and the handler (or the function passed to [Each]) returned before the
+// rejection. The member then halves that call's batch repeatedly, to find the
+// input record whose output is rejected. That failure counts as an attempt,
+// unless other calls had such writes in flight to the same topic. The error is
+// never [Permanent].
 //
 // # Changing topics
 //
@@ -125,7 +137,8 @@ type Member struct {
 //     are canceled, and uncommitted records are redelivered.
 //   - A topic that does not exist yet is found within kgo.MetadataMaxAge. It
 //     starts at its first record, unless it is created within a second of the call.
-//   - Never add [Config.DeadLetterTopic]: a bad record would return forever.
+//   - Never add [Config.DeadLetterTopic]: the member would consume and
+//     dead-letter a bad record forever.
 //   - With kgo.ConsumeRegex, the patterns alone decide the subscription.
 func (m *Member) Client() *kgo.Client { return m.client }
 
@@ -137,35 +150,44 @@ func (m *Member) Client() *kgo.Client { return m.client }
 // requests. Set it to 0 for the lowest latency. With kgo.ManualFlushing, or a
 // linger above 100 ms, the member flushes the producer after each call.
 //
-// ctx must be the context of the running call, or be derived from it. It selects
-// the input as described for [Defer]. Canceling it does not cancel the write;
-// losing the partition does. Produce copies the records, but not the bytes of
-// their keys, values and header values.
-//
-// A failed write always fails its input, as an error passed to [Ack.Done] does,
-// and the warning about deduplication at Defer applies. A record is skipped,
-// dead-lettered or moved only after its output has failed on a retry too. If the
-// output of OnFailure fails, [Skip] and [DeadLetter] become [Retry]. With
+// ctx must be the context of the running call, or be derived from it. It tells
+// the member which input records the output belongs to; see [Defer]. Canceling
+// ctx does not cancel the write, but losing the partition does. Produce copies
+// the records, but not the bytes of their keys, values and header values. With
 // [Member.RunPartitions], a partition's next call waits for the output.
 //
-// Brokers reject a producer batch as a whole. If output is rejected as too large
-// or invalid, the member therefore searches the inputs by halves, without using
-// attempts. It writes the output of the remaining input record by record, with
-// acks=all, on connections of its own. If a record is rejected there too, the
-// input's error is [Permanent].
+// Produce returns an error, and writes nothing, if it is called outside a
+// handler or OnFailure, the call is canceled, [Progress] has already marked the
+// input as handled, or a record is nil. Calling it in a transform of package
+// transact is an error too, and stops the member.
 //
-// If an output topic is deleted and recreated, writes fail with UNKNOWN_TOPIC_ID
-// for a few seconds, until the member has adopted the new ID. These failures use
-// no attempt. Failures while the topic does not exist do.
+// # Failed writes
 //
-// A write that cannot connect or log in uses no attempt either, for example while
-// a password or a certificate is rotated. Its partition is blocked until the write
-// succeeds, and [Member.Health] has the cause. A write that reaches
-// kgo.RecordDeliveryTimeout or kgo.RecordRetries does use an attempt.
+// If a write fails, its input records fail, as if you had passed the error to
+// [Ack.Done]. The output of later records may already be written by then, so do
+// not deduplicate by the highest input offset; see Defer. An input record is
+// skipped, dead-lettered or moved to a retry topic only after its output has
+// failed on a retry too. If the output of OnFailure fails, the member treats a
+// [Skip] or [DeadLetter] decision as [Retry].
 //
-// Produce returns an error, and writes nothing, if it is called elsewhere, the
-// call is canceled, [Progress] has marked the input, or a record is nil. In a
-// transform of package transact, it also stops the member.
+// Brokers reject a producer batch as a whole. If output is rejected as too
+// large or invalid, the member therefore halves the input repeatedly to find
+// the record at fault. These calls do not count toward [Config.Attempts]. It
+// then writes that record's output one record at a time, with acks=all, on
+// separate connections. If one of these writes is rejected too, the input
+// record fails with a [Permanent] error.
+//
+// Two other failures do not count toward Attempts:
+//
+//   - After an output topic is deleted and recreated, writes fail with
+//     UNKNOWN_TOPIC_ID for a few seconds, until the member uses the new topic
+//     ID.
+//   - The producer cannot connect or authenticate, for example while a password
+//     or a certificate is rotated. The input partition is blocked until the
+//     write succeeds, and [Member.Health] reports the cause.
+//
+// A write does count if its topic does not exist, or if it reaches
+// kgo.RecordDeliveryTimeout or kgo.RecordRetries.
 func (m *Member) Produce(ctx context.Context, records ...*kgo.Record) error {
 	return m.consumer.Produce(ctx, records)
 }
@@ -210,11 +232,13 @@ func (m *Member) SetAnnounce(on bool) {
 // Config.BufferBytes.
 //
 // Pause does not wait for an in-flight handler, so handlers can call it.
-// [Interrupted] becomes true for that handler, and [Each] stops after the current
-// record. A handler that wraps Each finishes its short call instead. Records
-// that the handler leaves unfinished or fails on are redelivered after Resume.
-// To stop sooner, replace the wrapped Each with a loop that checks Interrupted and
-// calls [Progress], or limit its calls with [Config.MaxBatch].
+// [Interrupted] becomes true for that handler, and [Each] stops after the
+// current record. Records that the handler leaves unfinished or fails on are
+// redelivered after Resume.
+//
+// A handler that wraps Each finishes its current batch first. To stop it
+// sooner, set [Config.MaxBatch], or replace Each with a loop that checks
+// Interrupted and calls [Progress] for the records that succeeded.
 //
 // The partition stays paused across rebalances, as long as it is assigned to
 // this member again. The pause ends when the partition moves to another member,

@@ -36,9 +36,9 @@ import (
 // that fails with [Unavailable] is reported as an additional, retried call, on the
 // goroutine that writes.
 //
-// Otherwise, both run on the handler's goroutine. They must not block. Each
-// Monitor gets its own copies of the records, as a [Handler] does. Panics are
-// recovered and logged.
+// In all other cases, the Monitor and done run on the handler's goroutine. They
+// must not block. Each Monitor gets its own copies of the records, as a
+// [Handler] does. Panics are recovered and logged.
 type Monitor func(ctx context.Context, records []*kgo.Record) (values context.Context, done func(HandlerCall))
 
 // A HandlerCall describes a completed handler call to a [Monitor].

@@ -65,17 +65,18 @@ const (
 	// [Member.Health].
 	StallReport StallAction = iota
 	// StallRelease cancels the handler's context, and asks the leader to move the
-	// partition to another member. The call is retried while the partition stays.
-	// For the open function and Start, see [Config.StartTimeout].
+	// partition to another member. The member retries the call until the partition
+	// has moved. For a stall in the open function of [Member.RunPartitions] or in
+	// Start, see [Config.StartTimeout].
 	//
-	// The member refuses the partition until 5 minutes after its last stalled call
-	// has returned. It then triggers a rebalance if it has fewer partitions than
-	// before the stall. If the partition stalls
-	// here again within an hour, the next refusal lasts twice as long, up to a day.
+	// The member refuses to take the partition back until 5 minutes after its last
+	// stalled call has returned. It then triggers a rebalance if it has fewer
+	// partitions than before the stall. If the partition stalls on this member
+	// again within an hour, the next refusal lasts twice as long, up to a day.
 	//
-	// A record that stalls every member stops moving once all of them refuse its
-	// partition. A member that keeps a stalling partition repeats its request
-	// after 10 minutes or more, and doubles that interval each time.
+	// If a record stalls every member, its partition stops moving once all members
+	// refuse it. A member that is left with a stalling partition asks the leader
+	// again after 10 minutes or more, and doubles that interval each time.
 	//
 	// The partition stays with this member in these cases:
 	//
@@ -88,9 +89,10 @@ const (
 	//   - A partial assignor fails, or a [Hold] is in effect.
 	//
 	// With [assign.Balanced.CoPartition], the co-partitioned partitions move too.
-	// If the assignor ignores the request, as [assign.Range] does, the leader moves
-	// the partition together with the member's other partitions of the same number.
-	// If no member can take all that are co-partitioned, they stay.
+	// If the assignor ignores the request, as [assign.Range] does, the leader
+	// moves the partition together with the member's other partitions of the same
+	// number. If no other member can take all of the co-partitioned partitions,
+	// none moves.
 	StallRelease
 	// StallLeave cancels the handler's context, leaves the group, and makes Run
 	// return [ErrStalled]. Exit the process then, because the handler is hung.

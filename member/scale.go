@@ -5,28 +5,32 @@ import "github.com/groupkit/groupkit/member/internal/autobalance"
 // A Scale is the group leader's estimate of how many members the group needs. Export Needed to an
 // autoscaler as the desired number of replicas.
 type Scale struct {
-	// Needed is the number of members that would be about 75% busy. It is at least 1, and at most the
-	// number of partitions. It rises when that many members would be over 85% busy, could not clear the
-	// backlog in 10 minutes, or could not hold the partitions, which cannot be split. It falls once one
-	// member fewer would have been under 70% busy for 2 minutes, and no partition has moved in that time.
+	// Needed is the group size at which the members would be about 75% busy. It is at least 1, and at
+	// most the number of partitions. It rises if a group of that size would be over 85% busy, could
+	// not clear the backlog in 10 minutes, or could not divide the partitions without overloading a
+	// member. It falls once a group with one member fewer would have been under 70% busy for 2
+	// minutes, and no partition has moved in that time.
 	//
-	// If records cost more after a shrink and members saturate, as they do under a CPU limit, Needed
-	// returns to the previous size at once. It stays at least there until the rate has fallen by a fifth.
+	// After the group shrinks, each record can take longer, for example under a CPU limit. If that
+	// overloads the members, Needed returns to the previous size at once. It does not fall below that
+	// size until the record rate has dropped by a fifth.
 	//
 	// If records arrive faster, Needed follows within about 15 s, so a large burst raises it for some
-	// minutes. If they become more expensive, it rises in steps of half the group, or of 2 members if that
-	// is more, and the leader checks that each step has helped; see [ScaleLimitDownstream]. Because caches
-	// may be cold, a higher cost does not count for 6 minutes after partitions have moved, or for up to 15
-	// minutes if they keep moving.
+	// minutes. If records take longer to handle, it rises in steps of half the group, or of 2 members
+	// if that is more, and the leader checks that each step has helped; see [ScaleLimitDownstream].
+	// Because caches may be cold, the leader ignores longer handler times for 6 minutes after
+	// partitions have moved, or for up to 15 minutes if they keep moving.
 	//
-	// If [Config.Concurrency] is set but no member reaches it, Needed can only fall, as far as the
-	// concurrency that members have already sustained allows.
+	// If [Config.Concurrency] is set but no member reaches that limit, Needed does not rise. It can
+	// fall, but only to a size at which members need no more concurrent calls than they have already
+	// sustained.
 	Needed int
 
-	// Work is the number of average members that the load would keep fully busy. It includes the work to
-	// clear the backlog in 10 minutes, except on partitions that are blocked, paused or failing. A partition counts
-	// for no more than one member can give it. Until a member reaches its capacity, Work is only a rough
-	// guess, which takes the highest sustained concurrency as the capacity.
+	// Work is the number of average members that the load would keep fully busy. It includes the work
+	// to clear the backlog in 10 minutes, except on partitions that are blocked, paused or failing.
+	// Each partition adds at most the work that a single member can do for it. Until a member reaches
+	// its capacity, Work is only a rough estimate, which takes the highest sustained concurrency as
+	// the capacity.
 	Work float64
 
 	// Limit says why more members than Needed would not help, although the group is falling behind.
@@ -64,10 +68,10 @@ func (l ScaleLimit) String() string {
 // Scale returns how many members the group needs. It returns false on followers, without
 // [Config.AutoBalance], and until the leader has an estimate. It sends no requests.
 //
-// The first estimate takes at least 2 minutes of measurements. There is none while nothing shows what a
-// member can handle: [Config.Concurrency] is 0, the handler is no [Sink], and no member has detected a
-// bottleneck. Other work that a handler defers with [Defer] is not measured, so the estimate is then absent
-// unless the remaining work needs all members.
+// The first estimate takes at least 2 minutes of measurements. It also requires a known capacity:
+// [Config.Concurrency] is set, the handler is a [Sink], or a member has detected a bottleneck in
+// its handler. If a handler calls [Defer] itself, the deferred work is not measured. There is then
+// an estimate only if the measured work alone needs all current members.
 //
 // The leader updates the estimate every 5 s, or less often above 10,000 partitions. The last estimate
 // stays while partitions are moving, and while the load is unknown ([EventLoadUnknown]). A new leader
