@@ -10,7 +10,7 @@ const (
 	NotCanceled Cancellation = iota
 	// Stalled means that Config.OnStall applies. nil finishes all records, or a slow handler would never make progress.
 	Stalled
-	// Preempted means that the drain has run out of time, or the lease has ended. nil finishes no record.
+	// Preempted means that the drain has run out of time, or the lease has ended. The member ignores nil.
 	Preempted
 )
 
@@ -24,9 +24,12 @@ func (c *Call) Cancellation() Cancellation { return Cancellation(c.cancellation.
 
 // DistrustsNil reports whether nil from user code now stands for ErrInterrupted.
 func (c *Call) DistrustsNil() bool {
-	if c.Cancellation() != Preempted || c.Unaware.Load() {
-		return false
-	}
-	hasUnmarked := int(c.Handled.Load()) < len(c.Records)
-	return hasUnmarked && !c.Style.RewindsWhenPreempted()
+	mayHaveStopped := c.MayHaveSeenPreemption() || c.mayHaveStoppedForDrain()
+	return mayHaveStopped && c.HasUnmarked() && !c.Style.RewindsWhenPreempted()
 }
+
+// MayHaveSeenPreemption reports whether user code may have failed or stopped because the call was preempted.
+func (c *Call) MayHaveSeenPreemption() bool { return c.IsPreempted() && !c.Unaware.Load() }
+
+// IsPreempted reports whether the member has canceled the call in order to give up the partition.
+func (c *Call) IsPreempted() bool { return c.Cancellation() == Preempted }

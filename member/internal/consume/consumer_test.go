@@ -81,7 +81,7 @@ func (f *fixture) start(t *testing.T, handle Handler) *Run {
 
 // begin starts a call without a worker.
 func (f *fixture) begin(t *testing.T) *call {
-	return beginNext(f.p, &Run{ctx: t.Context()}, f.lease)
+	return beginNext(f.p, &Run{parent: t.Context(), ctx: t.Context()}, f.lease)
 }
 
 // beginNext starts a call for the partition's next records, or returns nil.
@@ -134,8 +134,8 @@ func TestADrainCancelsAndThenAbandonsAHandler(t *testing.T) {
 				f.p.setPhase(draining, nil)
 				began := time.Now()
 				err := f.drain([]*partition{f.p}, lifecycle.ErrRevoked)
-				if took, canceled := time.Since(began), errors.Is(context.Cause(call), lifecycle.ErrRevoked); took != c.takes || canceled != c.canceled || !call.Interrupted.Load() {
-					t.Errorf("got %s, canceled %t, Interrupted %t; want %s, %t, true", took, canceled, call.Interrupted.Load(), c.takes, c.canceled)
+				if took, canceled := time.Since(began), errors.Is(context.Cause(call), lifecycle.ErrRevoked); took != c.takes || canceled != c.canceled || !call.IsInterrupted() {
+					t.Errorf("got %s, canceled %t, Interrupted %t; want %s, %t, true", took, canceled, call.IsInterrupted(), c.takes, c.canceled)
 				}
 				if got := f.eventsOf(events.Abandoned); errors.Is(err, ErrAbandoned) != c.abandoned || (len(got) == 1) != c.abandoned {
 					t.Errorf("got %v and events %v, want ErrAbandoned and one event: %t", err, got, c.abandoned)
