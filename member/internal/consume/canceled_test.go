@@ -308,3 +308,19 @@ func TestCanceledStallCommitsNil(t *testing.T) {
 		})
 	}
 }
+
+func TestCanceledOnFailureMakesProgressWhileTheLeaseKeepsExpiring(t *testing.T) {
+	inWorld(t, 3, func(t *testing.T, w *world) {
+		cfg := withShortLease()
+		cfg.OnFailure = func(context.Context, member.Failure) member.Decision {
+			time.Sleep(30 * time.Second)
+			return member.Skip
+		}
+		w.Start(cfg, member.Each(func(context.Context, *kgo.Record) error { return member.Permanent(errDown) }))
+		for range 12 {
+			time.Sleep(6 * time.Second)
+			w.expireLease()
+		}
+		w.want(3)
+	})
+}
