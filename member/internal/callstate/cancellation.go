@@ -10,8 +10,10 @@ const (
 	NotCanceled Cancellation = iota
 	// Stalled means that Config.OnStall applies. nil finishes all records, or a slow handler would never make progress.
 	Stalled
-	// Preempted means that the drain has run out of time, or the lease has ended. The member ignores nil.
+	// Preempted means that the drain has run out of time, or the partition is lost. The member ignores nil.
 	Preempted
+	// Expired is like Preempted, because the lease has expired.
+	Expired
 )
 
 // NoteCancellation must precede the cancellation, so that the handler cannot react earlier. The first reason stays.
@@ -32,4 +34,21 @@ func (c *Call) DistrustsNil() bool {
 func (c *Call) MayHaveSeenPreemption() bool { return c.IsPreempted() && !c.Unaware.Load() }
 
 // IsPreempted reports whether the member has canceled the call in order to give up the partition.
-func (c *Call) IsPreempted() bool { return c.Cancellation() == Preempted }
+func (c *Call) IsPreempted() bool {
+	return c.Cancellation() == Preempted || c.Cancellation() == Expired
+}
+
+// NoteWatch records that user code can learn of a cancellation: it has called Done, or got an error from Err.
+func (c *Call) NoteWatch() {
+	if !c.watched.Load() { // Done may be called for each record
+		c.Unaware.Store(false)
+		c.watched.Store(true)
+	}
+}
+
+func (c *Call) mayHaveSeenCancellation() bool {
+	if !c.watched.Load() {
+		return false
+	}
+	return c.IsPreempted() || c.Lifetime.Err() != nil
+}

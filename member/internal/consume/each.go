@@ -34,11 +34,16 @@ func Each(ctx context.Context, records []*kgo.Record, handle func(context.Contex
 		}
 	}
 	checked := func(ctx context.Context, record *kgo.Record) error {
-		err := handle(ctx, record)
-		if err == nil && state.DistrustsNil() {
+		if err := handle(ctx, record); err != nil {
+			return err
+		}
+		if c != nil {
+			c.noteNil()
+		}
+		if state.DistrustsNil() {
 			return callstate.ErrInterrupted
 		}
-		return err
+		return nil
 	}
 	for i := 0; i < len(records) && err == nil; i++ {
 		if state.ShouldStop(ctx) {
