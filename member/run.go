@@ -28,6 +28,9 @@ import (
 // After ErrFenced, ErrStalled or kgo.ErrClientClosed, every later call of Run
 // returns the same error. A call after Close returns [ErrClosed].
 //
+// Run polls on the calling goroutine, so if a kgo hook panics during a poll, Run
+// panics too. The member then leaves the group, and cannot be run again.
+//
 // Canceling ctx cancels in-flight handlers immediately; use [Member.RunUntil]
 // for a graceful shutdown. If the member is closed instead, handlers get
 // Config.DrainTimeout to finish. In both cases, Run returns within
