@@ -96,6 +96,7 @@ func TestOutputWaitsForCredentials(t *testing.T) {
 					if h := r.Health(); h.Ready() || !strings.Contains(h.String(), string(fault)) {
 						t.Errorf("got Health %q, want it unready and with the cause", h)
 					}
+					wantToStayUnready(t, r.Member)
 					r.credentials.Renew()
 					time.Sleep(time.Minute)
 					written := r.cluster.PartitionInfo("out", 0).HighWatermark
@@ -106,6 +107,31 @@ func TestOutputWaitsForCredentials(t *testing.T) {
 			})
 		}
 	}
+}
+
+func wantToStayUnready(t *testing.T, m *member.Member) {
+	t.Helper()
+	for range 60 {
+		time.Sleep(2 * time.Second)
+		if h := m.Health(); h.Ready() {
+			t.Errorf("got Health %q, want the member to stay unready", h)
+			return
+		}
+	}
+}
+
+func TestOutputThatFailsSlowlyKeepsTheMemberUnready(t *testing.T) {
+	inWorld(t, 1, func(t *testing.T, w *world) {
+		cfg := member.Config{StallTimeout: time.Minute, Attempts: 100, Client: []kgo.Opt{kgo.RecordDeliveryTimeout(30 * time.Second)}}
+		m := w.run(cfg, func(m *member.Member) member.Handler {
+			return member.Each(func(ctx context.Context, r *kgo.Record) error { return produceOutput(ctx, m, r) })
+		})
+		w.want(1)
+		w.failWrites("out", kerr.NotEnoughReplicas, -1)
+		w.fill(1, 0)
+		time.Sleep(2 * time.Minute)
+		wantToStayUnready(t, m.Member)
+	})
 }
 
 func TestOutputWithoutCredentialsExcusesNoOtherError(t *testing.T) {

@@ -1,6 +1,7 @@
 package consume
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -19,6 +20,8 @@ type partitionProgress struct {
 	blocked.Tracker
 	stage    blocked.Stage
 	estimate *int64 // where the partition will probably start, for its lag while the position is unknown
+
+	unwrittenSince time.Time // zero unless the last diagnosis was blocked.ByWrite
 
 	failure       handlerFailure
 	commitFailure blocked.TimedError
@@ -63,6 +66,7 @@ func (p *partition) judgeLocked(now time.Time, f blocked.Facts, limits blocked.L
 			f.Startup.At = slices.MaxFunc([]time.Time{p.main.progress, s.Progress}, time.Time.Compare)
 		}
 	}
+	failsTooLong := f.Handler.Err != nil && limits.StallTimeout > 0 && now.Sub(f.Handler.At) >= limits.StallTimeout
 	for ex := range p.executorsLocked() {
 		if ex.waitsForPendingLocked() {
 			continue
@@ -82,11 +86,16 @@ func (p *partition) judgeLocked(now time.Time, f blocked.Facts, limits blocked.L
 		case ex.unwritten == nil:
 		case !isInFlight(ex.unwritten):
 			f.Refused = ex.unwritten
+		case ex.unwritten == errUnacknowledged && failsTooLong: // a retry's new write must not make the member ready
 		case f.Write.Err == nil || ex.progress.Before(f.Write.At):
 			f.Write = blocked.TimedError{Err: ex.unwritten, At: ex.progress} // which does not change during a write
 		}
 	}
 	v := w.Judge(now, f, limits)
+	w.unwrittenSince = time.Time{}
+	if v.Blocker == blocked.ByWrite {
+		w.unwrittenSince = v.Since
+	}
 	lacksCause := errors.Is(v.Err, errUnacknowledged) && !kgox.IsConnectFailure(v.Err)
 	if lacksCause && f.LastRefusal != nil { // kgo retries a refused connection silently
 		v.Err = fmt.Errorf("%w: %w", v.Err, f.LastRefusal)
@@ -143,6 +152,9 @@ func (p *partition) noteRetryLocked(c *chain, number int64, f *failure) {
 	offset, known := f.Records[0].Offset, &p.watched.failure
 	if !p.isFailingLocked() || offset < known.offset {
 		*known = handlerFailure{TimedError: blocked.TimedError{At: time.Now()}, offset: offset, chain: c, number: number}
+		if errors.Is(f.Err, errUnacknowledged) { // the wait for that output was no progress either
+			known.At = cmp.Or(p.watched.unwrittenSince, known.At)
+		}
 	}
 	known.last = time.Now()
 	if offset == known.offset {
