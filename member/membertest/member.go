@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/retry"
@@ -37,9 +38,9 @@ type Member struct {
 }
 
 // Start creates a member that is connected to this cluster, and runs handle
-// with RunUntil. Config.Client may hold additional options. Without a Logger,
-// the member logs to the test output. Start several members with the same group
-// to test rebalances.
+// with RunUntil. Config.Client may hold additional options, but Start replaces its
+// seed brokers and its kgo.Dialer. Without a Logger, the member logs to the test
+// output. Start several members with the same group to test rebalances.
 func (k *Kafka) Start(cfg member.Config, handle member.Handler) *Member {
 	k.t.Helper()
 	return k.start(cfg, func(ctx context.Context, m *Member) error {
@@ -144,6 +145,23 @@ func (m *Member) reportFallbacks() {
 func (m *Member) Stop() error {
 	m.stop()
 	return m.Wait()
+}
+
+// Crash stops the member as if its process had been killed. It sends neither a
+// commit nor a LeaveGroup request, so its partitions and its Lead move only after
+// the session timeout (45 s by default), and uncommitted records are redelivered.
+//
+// A test cannot kill goroutines, so Crash cancels the contexts of the handlers and
+// of Lead, and waits for them to return. Their cleanup code still runs, and a
+// PartitionHandler is closed as after a lost partition. Ignore the error that Stop
+// and Wait return afterwards.
+func (m *Member) Crash() {
+	for _, hook := range kgox.Value[[]kgo.Hook](m.Client(), kgo.WithHooks) {
+		if crasher, ok := hook.(interface{ CrashMember() }); ok {
+			crasher.CrashMember()
+		}
+	}
+	_ = m.Stop()
 }
 
 // Wait blocks until RunUntil returns, for example because a record cannot be
