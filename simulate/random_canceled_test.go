@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member"
 )
 
 // A reaction is what the handler of a process does when its context is canceled.
@@ -15,8 +17,9 @@ type reaction int
 const (
 	returnsError reaction = iota
 	returnsNil
-	continues // it logs the error, fails on each remaining record, and returns nil
-	ignores   // it finishes its work
+	continues         // it logs the error, fails on each remaining record, and returns nil
+	ignores           // it finishes its work
+	checksInterrupted // it returns ctx.Err() if Interrupted is true, and that is nil during a drain
 	reactions
 )
 
@@ -33,6 +36,13 @@ func (p *runProcess) workContext(call context.Context) context.Context {
 		return p.host.alive
 	}
 	return call
+}
+
+// stopsEarly reports whether a call leaves its records unhandled because of Interrupted. It does not in the cases
+// where nil would commit them: after a pause, and in a wrapped Each.
+func (w *randomRun) stopsEarly(ctx context.Context, p *runProcess) bool {
+	isUnwrapped := p.tuning.Style == Batch || p.tuning.Style == Each
+	return p.onCancel == checksInterrupted && isUnwrapped && !w.pauses && member.Interrupted(ctx)
 }
 
 // swallows reports whether a call that has failed returns nil. The member knows nothing of a kill.

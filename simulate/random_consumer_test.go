@@ -3,6 +3,7 @@
 package simulate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -195,6 +196,9 @@ func (w *randomRun) work(ctx context.Context, p *runProcess, records []*kgo.Reco
 	}
 	if err := Work(w.workTime(p))(p.workContext(ctx), records); err != nil {
 		return err
+	}
+	if w.stopsEarly(ctx, p) {
+		return cmp.Or(ctx.Err(), errSwallowed)
 	}
 	if (w.byKey || w.deadLetters) && w.roll(20) == 0 {
 		return w.flakyError()

@@ -25,6 +25,9 @@ const (
 // measured. With any other version, it fails the run.
 var trustingNil = []string{"153a1e2", "59eaf87", "b3276e33", "55ba338f", "be254bb6", "aacd1e87", "fc8c733c", "64e7f8d4"}
 
+// trustingInterrupted is like trustingNil, for a handler that returns nil because Interrupted is true.
+var trustingInterrupted = slices.Concat(trustingNil, []string{"26b1b8a6"})
+
 // A version is the programs, built against a release or the checkout.
 type version struct {
 	name string
@@ -55,6 +58,9 @@ func build(ctx context.Context, root, scratch, name string) (version, error) {
 	var flags []string
 	if slices.Contains(trustingNil, name) {
 		flags = append(flags, "-trusts-nil")
+	}
+	if slices.Contains(trustingInterrupted, name) {
+		flags = append(flags, "-trusts-interrupted")
 	}
 	run := func(seed, repeat int) (result, error) { return runProgram(ctx, binary, seed, repeat, flags...) }
 	return version{name: name, run: run}, nil

@@ -67,8 +67,9 @@ func (r *run) trails() []trail {
 // audit checks and measures a run whose members have stopped.
 func (r *run) audit() result {
 	trails := r.trails()
-	mayLoseRows := *trustsNilFlag && r.hidesCancellation()
-	if !mayLoseRows {
+	losesCanceled := *trustsNilFlag && r.hidesCancellation()
+	losesInterrupted := *trustsInterruptedFlag && r.onInterrupt == stopsWithNil
+	if !losesCanceled && !losesInterrupted {
 		for id, trail := range trails {
 			r.checkCommit(row(id), trail)
 		}

@@ -96,6 +96,9 @@ func (c *consumer) handler(m *member.Member) member.Handler {
 	case loop:
 		return c.wrap(c.writeInLoop)
 	case each:
+		if c.onInterrupt != neverChecks {
+			return member.Each(c.prepareAndWrite)
+		}
 		return member.Each(c.writeOne)
 	case checkpointed, flushed, summarized:
 		return c.wrap(c.writeAndFinish)
@@ -133,15 +136,44 @@ func (c *consumer) writeOne(ctx context.Context, r *kgo.Record) error {
 func (c *consumer) writeInLoop(ctx context.Context, records []*kgo.Record) error {
 	c.background.Add(1) // also between its writes
 	defer c.background.Done()
-	for _, r := range records {
+	for i, r := range records {
+		if stop, result := c.checkInterrupted(ctx); stop {
+			return result
+		}
 		if c.onCancel == returnsNil && ctx.Err() != nil {
 			return nil
 		}
 		if err := c.writeOne(ctx, r); err != nil {
 			return err
 		}
+		if c.marks {
+			member.Progress(ctx, i+1)
+		}
 	}
 	return nil
+}
+
+// prepareAndWrite can be interrupted in the middle of a record.
+func (c *consumer) prepareAndWrite(ctx context.Context, r *kgo.Record) error {
+	time.Sleep(c.latency)
+	if stop, result := c.checkInterrupted(ctx); stop {
+		return result
+	}
+	return c.writeOne(ctx, r)
+}
+
+// checkInterrupted returns whether the handler stops now, and with which result.
+func (c *consumer) checkInterrupted(ctx context.Context) (stop bool, result error) {
+	if c.onInterrupt == neverChecks || !member.Interrupted(ctx) {
+		return false, nil
+	}
+	switch c.onInterrupt {
+	case stops:
+		return true, member.ErrInterrupted
+	case stopsWithNil:
+		return true, ctx.Err()
+	}
+	return false, nil
 }
 
 func (c *consumer) filters(r row) bool { return c.style == filteredSink && r%7 == 0 }

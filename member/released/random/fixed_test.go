@@ -41,5 +41,8 @@ func programOf(seed uint64) program {
 	if seed%10 == 0 {
 		return drawCanceled(r)
 	}
+	if seed%20 == 5 {
+		return drawInterrupted(r)
+	}
 	return draw(r)
 }

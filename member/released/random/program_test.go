@@ -66,6 +66,16 @@ const (
 	ignores      reaction = "ignores"   // it finishes its work
 )
 
+// An interruptReaction is what user code does when Interrupted returns true.
+type interruptReaction string
+
+const (
+	neverChecks    interruptReaction = ""
+	stops          interruptReaction = "stops"         // with ErrInterrupted
+	stopsWithNil   interruptReaction = "context-error" // it returns ctx.Err(), which is nil during a drain
+	finishesAnyway interruptReaction = "finishes"
+)
+
 // A change happens to the group while it consumes.
 type change string
 
@@ -78,15 +88,17 @@ const (
 
 // A program is everything that a seed decides. Zero values select the library's defaults.
 type program struct {
-	style      style
-	byKey      bool
-	stateful   bool          // RunPartitions
-	timeout    time.Duration // of a wrapper
-	joinsError bool          // with one of its own, so that nothing that Each has finished counts
-	maxBatch   int
-	batchWait  time.Duration
-	tenants    int // of a summarized Each
-	onCancel   reaction
+	style       style
+	byKey       bool
+	stateful    bool          // RunPartitions
+	timeout     time.Duration // of a wrapper
+	joinsError  bool          // with one of its own, so that nothing that Each has finished counts
+	maxBatch    int
+	batchWait   time.Duration
+	tenants     int // of a summarized Each
+	onCancel    reaction
+	onInterrupt interruptReaction
+	marks       bool // a loop calls Progress after each successful write
 
 	policy       policy
 	retryTopic   bool
@@ -181,6 +193,29 @@ func drawCanceled(r *rand.Rand) program {
 	return p
 }
 
+// drawInterrupted returns a program that has a backlog when the group changes. Most check Interrupted, and the
+// calls of the others can outlast the drain.
+func drawInterrupted(r *rand.Rand) program {
+	p := program{
+		style:       pick(r, loop, loop, loop, each),
+		onInterrupt: pick(r, stopsWithNil, stopsWithNil, stops, finishesAnyway, neverChecks),
+		maxBatch:    pick(r, 50, 1000),
+		policy:      pick(r, skipAll, stopMember),
+		attempts:    1,
+		partitions:  pick(r, 1, 6),
+		change:      pick(r, join, deploy, restart),
+		changeAt:    5 * time.Second,
+		latency:     pick(r, 17*time.Millisecond, 37*time.Millisecond),
+	}
+	p.marks = p.style == loop && r.IntN(2) == 0
+	p.byKey = r.IntN(5) == 0
+	return p
+}
+
+func (p program) hidesInterruption() bool {
+	return p.onInterrupt == stopsWithNil || p.onInterrupt == finishesAnyway
+}
+
 func (p program) hidesCancellation() bool { return p.onCancel == returnsNil || p.onCancel == continues }
 
 func (p program) usesSink() bool {
@@ -194,6 +229,7 @@ func (p program) traits() []string {
 	traits := slices.Concat(
 		trait("style", p.style), trait("by-key", p.byKey), trait("stateful", p.stateful), trait("timeout", p.timeout), trait("joins-error", p.joinsError),
 		trait("batch", p.maxBatch), trait("batch-wait", p.batchWait), trait("tenants", p.tenants), trait("on-cancel", p.onCancel),
+		trait("on-interrupt", p.onInterrupt), trait("marks", p.marks),
 		trait("policy", p.policy), trait("retry-topic", p.retryTopic), trait("attempts", p.attempts), trait("backoff", p.backoff),
 		trait("concurrency", p.concurrency), trait("stall", p.stallTimeout),
 		trait("partitions", p.partitions), trait("live", p.live), trait("change", p.change), trait("latency", p.latency), trait("quota", p.quotaInterval),

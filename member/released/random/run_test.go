@@ -23,7 +23,8 @@ var (
 	repeatFlag = flag.Uint64("repeat", 0, "varies which writes of a flaky destination fail")
 	logFlag    = flag.Bool("log", false, "print its writes and the members' log")
 
-	trustsNilFlag = flag.Bool("trusts-nil", false, "the library commits the records of a canceled call that returns nil; count them as skipped")
+	trustsNilFlag         = flag.Bool("trusts-nil", false, "the library commits the records of a canceled call that returns nil; count them as skipped")
+	trustsInterruptedFlag = flag.Bool("trusts-interrupted", false, "like -trusts-nil, for a call that returns nil because Interrupted is true")
 )
 
 const (
@@ -125,9 +126,7 @@ func (r *run) changeGroup(sinceChange time.Duration) {
 
 func (r *run) startMember() {
 	cfg := r.consumer.config()
-	if !*logFlag {
-		cfg.Logger = slog.New(slog.DiscardHandler)
-	}
+	cfg.Logger = slog.New(slog.NewTextHandler(logCheck{r.program, r.t}, nil))
 	started := r.kafka.StartFunc(cfg, func(ctx context.Context, m *member.Member) error {
 		err := r.consumer.run(ctx, m)
 		if ctx.Err() == nil {

@@ -38,10 +38,18 @@ func TestUnavailableCostsNoRecordInRandomPrograms(t *testing.T) {
 }
 
 func TestCanceledCallsLoseNoRecordInRandomPrograms(t *testing.T) {
-	for seed := range uint64(randomtest.Size(1, 12)) {
+	wantNoLoss(t, drawCanceled, randomtest.Size(1, 12))
+}
+
+func TestInterruptedCallsLoseNoRecordInRandomPrograms(t *testing.T) {
+	wantNoLoss(t, drawInterrupted, randomtest.Size(3, 30))
+}
+
+func wantNoLoss(t *testing.T, draw func(*rand.Rand) program, seeds int) {
+	for seed := range uint64(seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 2))
-			measures := execute(t, drawCanceled(random), random, nil).Measures
+			measures := execute(t, draw(random), random, nil).Measures
 			for _, name := range []string{"skipped", "ended"} {
 				if measures[name] != 0 {
 					t.Errorf("%s: got %d, want 0", name, measures[name])

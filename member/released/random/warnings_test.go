@@ -1,0 +1,27 @@
+package random
+
+import (
+	"bytes"
+	"testing"
+)
+
+// mistakeWarnings identifies the warnings about handlers that may lose records.
+var mistakeWarnings = []string{"return ErrInterrupted", "after it was canceled", "lease expired during"}
+
+// A logCheck receives the members' log, and fails the run if a correct handler is accused of a mistake.
+type logCheck struct {
+	program
+	t *testing.T
+}
+
+func (c logCheck) Write(line []byte) (int, error) {
+	for _, warning := range mistakeWarnings {
+		if !c.hidesInterruption() && bytes.Contains(line, []byte(warning)) {
+			c.t.Errorf("got the warning %s, want none for this handler", line)
+		}
+	}
+	if *logFlag {
+		return c.t.Output().Write(line)
+	}
+	return len(line), nil
+}
