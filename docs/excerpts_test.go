@@ -6,13 +6,14 @@ import (
 	"testing"
 )
 
-// excerpts lists the pages with snippets that an integration test compiles and runs.
+// excerpts lists the pages with snippets that a test compiles and runs.
 var excerpts = map[string]struct {
 	test     string
 	snippets int
 }{
 	"docs/library/real-kafka.md": {"integration/cluster/failover_test.go", 1},
 	"docs/library/health.md":     {"integration/suite/features/outdated_credentials_test.go", 2},
+	"docs/library/testing.md":    {"member/membertest/restart_test.go", 1},
 	"docs/start/migrating.md":    {"integration/suite/features/porting_test.go", 3},
 }
 

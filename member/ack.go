@@ -20,7 +20,8 @@ import (
 // The Ack covers the records that the handler has not marked with [Progress].
 // If ctx comes from [Each], and Each runs over the delivered batch, it covers
 // only the current record. If there are several Acks for a record, all must
-// succeed. If the handler fails on a record, that record's Acks end.
+// succeed. If the handler fails on a record, or the member ignores its nil, the
+// record is redelivered, and its Acks end: Done no longer has an effect.
 //
 // Later records can finish before an earlier one fails and is redelivered. It
 // is therefore not safe to ignore records below the highest offset that you
@@ -92,11 +93,11 @@ func (a *Ack) Urgent() <-chan struct{} { return a.ack.Urgent() }
 func (a *Ack) DueIn(d time.Duration) { a.ack.DueIn(d) }
 
 // RaiseLimit allows the member to have at least that many bytes of pending
-// records, in all partitions together and for as long as it exists. The member
+// records, in all partitions together and until it is closed. The member
 // keeps such records in memory in order to redeliver them.
 //
-// The limit starts at [Config.BufferBytes], counts records in the same way, and
-// comes in addition to it. At the limit, partitions with more than an equal
-// share get no further calls, and their Acks become urgent. With [ByKey],
-// [Config.MaxAhead] limits pending records too.
+// By default, pending records may use as much memory as [Config.BufferBytes], in
+// addition to that buffer, and their size is counted in the same way. At the limit,
+// partitions that use more than an equal share of it get no further calls, and their
+// Acks become urgent. With [ByKey], [Config.MaxAhead] limits pending records too.
 func (a *Ack) RaiseLimit(bytes int64) { a.ack.RaiseLimit(bytes) }

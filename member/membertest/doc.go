@@ -41,4 +41,9 @@
 // or on a sync.Mutex, so do not hold a mutex while waiting, and give the
 // handler an in-memory store instead of a database. Call t.Run and t.Parallel
 // outside [Test].
+//
+// kgo's default zstd decoder crashes the process if it is used in virtual time, so
+// the members and the options of [Kafka.Client] have a different one. The in-memory
+// broker still uses kgo's decoder to compact a topic, or to find an offset by
+// timestamp. Use another codec in such tests, and with kgo.DefaultDecompressor.
 package membertest

@@ -16,6 +16,36 @@
 //
 // With an [OpenFunc], package lifecycle wraps step 2 in open ─► Start … Close. The path sees only a binding.
 //
+// # Terms
+//
+//	worker          the goroutine of one partition during one run
+//	executor        makes one call at a time; a partition has one, and with ByKey another per record in flight
+//	task            takes some records through their attempts
+//	call            one call of the handler or of OnFailure, or one write of a failed record
+//	slot            one unit of Config.Concurrency, which a call occupies
+//	ledger          a partition's records from their first delivery until they are finished
+//	number          a record's position in the ledger; unlike an offset, it never repeats
+//	chain           records that must stay in order: those of a partition, or with ByKey of a key
+//	marked          reported as handled before the call returns, by Progress or an unwrapped Each
+//	handled         the handler has succeeded for the record
+//	pending work    an acknowledgement or a write without a result yet; its hold delays the commit
+//	finished        handled, without pending work, and so ready to be committed
+//	withdrawn       made unhandled again, in order to be redelivered
+//	disposed of     skipped, dead-lettered or moved to a retry topic
+//	unowned output  records produced with Member.Client during a call, but not with its context
+//	blame           whether a failure uses an attempt of its records
+//	suspect         the kind of shared write that has failed; a retry writes its records separately
+//	isolated        a call that waits for its pending work, so that a failure is known to be its own
+//	interrupted     asked to stop, which does not cancel the context
+//	preempted       canceled because the member must give up the partition
+//	evicted         canceled by Config.OnStall
+//	abandoned       still running after the member has stopped waiting for it
+//	owed            a call that a draining partition still makes; see drain.go
+//	gate            the reasons not to call a partition's handler, such as a pause
+//	binding         the link from a partition to its PartitionHandler
+//	refusal         a request that the leader move a stalled partition elsewhere
+//	probation       the time until the member finishes its first record
+//
 // # Calls of a wrapped Each
 //
 // The member guesses their size from the time that the wrapper takes (batching_wrapped.go). These rules are frozen:
