@@ -198,6 +198,7 @@ func (w *randomRun) work(ctx context.Context, p *runProcess, records []*kgo.Reco
 		return err
 	}
 	if w.stopsEarly(ctx, p) {
+		w.t.Logf("the handler of %s is interrupted, and returns %v", p.host.Name, ctx.Err())
 		return cmp.Or(ctx.Err(), errSwallowed)
 	}
 	if (w.byKey || w.deadLetters) && w.roll(20) == 0 {
