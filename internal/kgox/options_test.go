@@ -97,6 +97,7 @@ func options() map[string]option {
 		"MaxVersions":               is(kgo.MaxVersions(versions), "*kversion.Versions", versions),
 		"MetadataMinAge":            is(kgo.MetadataMinAge(d), "time.Duration", d),
 		"ProducerBatchCompression":  is(kgo.ProducerBatchCompression(kgo.ZstdCompression()), "[]kgo.CompressionCodec", []kgo.CompressionCodec{kgo.ZstdCompression()}),
+		"MaxDecompressBatchBytes":   is(kgo.MaxDecompressBatchBytes(2<<20), "int", 2<<20),
 		"Rack":                      is(kgo.Rack("r"), "string", "r"),
 		"RebalanceTimeout":          is(kgo.RebalanceTimeout(d), "time.Duration", d),
 		"SeedBrokers":               is(kgo.SeedBrokers("127.0.0.1:1"), "[]string", []string{"127.0.0.1:1"}),
