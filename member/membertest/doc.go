@@ -45,5 +45,6 @@
 // kgo's default zstd decoder crashes the process if it is used in virtual time, so
 // the members and the options of [Kafka.Client] have a different one. The in-memory
 // broker still uses kgo's decoder to compact a topic, or to find an offset by
-// timestamp. Use another codec in such tests, and with kgo.DefaultDecompressor.
+// timestamp, as a leader requests when it weighs partitions by lag. Use another codec
+// in such tests, and if you pass kgo.DefaultDecompressor to kgo.WithDecompressor.
 package membertest
