@@ -20,7 +20,7 @@ import (
 // A Leader identifies the winner of an election.
 type Leader struct {
 	Member   string       // the leader's member ID
-	Priority int32        // the leader's ElectionConfig.Priority
+	Priority int32        // the leader's ElectionConfig.Priority, unless StepDownAfter has lowered it
 	Payload  []byte       // the leader's ElectionConfig.Payload
 	Fence    FencingToken // the fencing token of the leader's term
 }
@@ -43,9 +43,7 @@ type Election struct {
 //
 //	election, err := member.Elect("billing-reports", member.ElectionConfig{
 //		Client: []kgo.Opt{kgo.SeedBrokers("localhost:9092")},
-//		Lead: func(ctx context.Context, term member.Term) error {
-//			return report(ctx, term.FencingToken())
-//		},
+//		Lead:   lead, // runs until its context is canceled
 //	})
 //
 // Elect returns an error if the config is invalid. If the cluster is
@@ -61,7 +59,7 @@ func Elect(name string, cfg ElectionConfig) (*Election, error) {
 		Client:        append(slices.Clone(cfg.Client), kgo.WithHooks(watch)),
 		Settings:      kgox.Settings{Group: name, Session: cfg.SessionTimeout, Rebalance: cfg.RebalanceTimeout, Heartbeat: cfg.HeartbeatInterval},
 		Candidate:     ballot.Candidate{Standing: !cfg.Observer, Priority: cfg.Priority, TakesOver: !cfg.NoTakeover, Payload: slices.Clone(cfg.Payload)},
-		TakeoverDelay: cfg.TakeoverDelay, Lead: leadFunc(cfg.Lead), Events: emitter, Panicked: panicked,
+		TakeoverDelay: cfg.TakeoverDelay, StepDownAfter: cfg.StepDownAfter, Lead: leadFunc(cfg.Lead), Events: emitter, Panicked: panicked,
 	})
 	if err != nil {
 		return nil, err
@@ -149,10 +147,12 @@ func (e *Election) State() State { return State(e.events.State()) }
 func (e *Election) Resign(ctx context.Context) error { return e.election.Resign(ctx) }
 
 // Campaign makes this process a candidate, after Resign or if it started with
-// [ElectionConfig.Observer] set.
-func (e *Election) Campaign() { e.election.Update(func(c *ballot.Candidate) { c.Standing = true }) }
+// [ElectionConfig.Observer] set. It also restores the priority of a process that
+// has stepped down; see [ElectionConfig.StepDownAfter].
+func (e *Election) Campaign() { e.election.Update((*ballot.Candidate).Campaign) }
 
-// SetPriority changes the priority of this process.
+// SetPriority changes the priority of this process. If the process has stepped
+// down, the new priority takes effect with [Election.Campaign].
 func (e *Election) SetPriority(priority int32) {
 	e.election.Update(func(c *ballot.Candidate) { c.Priority = priority })
 }

@@ -26,7 +26,7 @@ type ElectionConfig struct {
 	// [HooksConfig.Lead]. It should run until ctx is canceled. It runs in one
 	// process at a time, and never concurrently with itself. If it returns
 	// early it is restarted, unless it returns [ErrTermDone]. Returning does
-	// not end the term; Resign does.
+	// not end the term, unless StepDownAfter is set; Resign does.
 	//
 	// After Resign, Close or a takeover by another candidate, the next leader
 	// waits until this Lead has returned.
@@ -101,6 +101,28 @@ type ElectionConfig struct {
 
 	// Logger logs each event. For the default, see [HooksConfig.Logger].
 	Logger *slog.Logger
+
+	// StepDownAfter makes the leader end its term after this many consecutive
+	// failures of Lead, so that another candidate can try. With the default, 0, the
+	// leader keeps its term however often Lead fails. The count restarts with each
+	// term, and whenever a call has run for five minutes. If that call fails later,
+	// it is the first failure of the new count.
+	//
+	// The next leader starts only after Lead has returned. The process logs a
+	// warning. The error of [EventResigned], which is also the cause of Lead's
+	// context, wraps [ErrResigned] and the last error of Lead.
+	//
+	// A process that has stepped down ranks below all candidates that have not,
+	// until it restarts or [Election.Campaign] is called. It never takes over from a
+	// leader, but it is elected if there is no better candidate, unless
+	// [Election.Resign] was called. It then keeps restarting Lead for at least 30 s
+	// before it steps down again. If all candidates have stepped down, they take
+	// turns.
+	//
+	// A process that has stepped down announces a priority below -2,147,000,000, so
+	// do not give any candidate such a Priority. If StepDownAfter is set, a lower
+	// Priority is raised to that value.
+	StepDownAfter int
 }
 
 // maxElectionSession keeps kgo.RequestTimeoutOverhead, a third of SessionTimeout, within kgo's limit.
@@ -144,6 +166,9 @@ func (cfg *ElectionConfig) complete(name string) error {
 	}
 	if cfg.TakeoverDelay > 0 && cfg.TakeoverDelay < cfg.SessionTimeout {
 		errs = append(errs, fmt.Errorf("ElectionConfig.TakeoverDelay of %s is below SessionTimeout of %s: use at least that, or 0 for no delay", cfg.TakeoverDelay, cfg.SessionTimeout))
+	}
+	if cfg.StepDownAfter < 0 {
+		errs = append(errs, fmt.Errorf("invalid ElectionConfig.StepDownAfter %d: use a positive number of failures, or 0 to never step down", cfg.StepDownAfter))
 	}
 	if err := memberbytes.CheckElectionPayload(cfg.Payload); err != nil {
 		errs = append(errs, fmt.Errorf("the election's payload is too large: %w", err))

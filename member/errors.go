@@ -51,7 +51,8 @@ var (
 	// ErrLeft means that the client left the group.
 	ErrLeft = shutdown.ErrLeft
 
-	// ErrResigned means that [Election.Resign] was called.
+	// ErrResigned means that [Election.Resign] was called, or that the leader
+	// stepped down; see [ElectionConfig.StepDownAfter].
 	ErrResigned = election.ErrResigned
 )
 

@@ -215,6 +215,7 @@ func TestElectReportsAllConfigProblems(t *testing.T) {
 		"no name":        {"", member.ElectionConfig{Client: seeds}, []string{"has no name"}},
 		"numbers": {"e", member.ElectionConfig{Client: seeds, SessionTimeout: -1, HeartbeatInterval: time.Minute, TakeoverDelay: time.Second, Payload: make([]byte, 5000)},
 			[]string{"invalid ElectionConfig.SessionTimeout -1ns", "HeartbeatInterval of 1m0s is more than a third", "TakeoverDelay of 1s is below", "takes 5000 bytes"}},
+		"negative":     {"e", member.ElectionConfig{Client: seeds, StepDownAfter: -1}, []string{"invalid ElectionConfig.StepDownAfter -1"}},
 		"nil options":  {"e", member.ElectionConfig{Client: append([]kgo.Opt{nil}, append(seeds, nil)...)}, []string{"option 0 of the election's Client is nil", "option 2 of the election's Client is nil"}},
 		"an instance":  {"e", member.ElectionConfig{Client: append(seeds, kgo.InstanceID("i"))}, []string{"kgo.InstanceID is not allowed in ElectionConfig.Client: an election has no static members"}},
 		"long session": {"e", member.ElectionConfig{Client: seeds, SessionTimeout: time.Hour}, []string{"SessionTimeout 1h0m0s: use 45m0s or less"}},

@@ -11,6 +11,10 @@ type Candidate struct {
 	TakesOver bool
 	Payload   []byte
 
+	MayStepDown     bool // a Priority below MinPriority counts as MinPriority
+	steppedDown     bool
+	waitingPriority int32 // replaces Priority while steppedDown is set
+
 	last     memberbytes.Ballot // the newest ballot seen
 	decided  memberbytes.Ballot // the newest ballot that this process computed as group leader
 	answered int64              // the newest term that this process accepted or declined
@@ -27,7 +31,7 @@ func (c *Candidate) Candidacy() memberbytes.Candidacy {
 		last = c.decided
 	}
 	return memberbytes.Candidacy{
-		Candidate: c.Standing, Priority: c.Priority, TakesOver: c.TakesOver, Payload: c.Payload,
+		Candidate: c.Standing, Priority: c.effectivePriority(), TakesOver: c.TakesOver && !c.steppedDown, Payload: c.Payload,
 		Last: last, Holds: c.holds, Idle: last.Leader != "" && last.Leader == c.ID && last.Number != c.ran,
 	}
 }
@@ -54,6 +58,7 @@ func (c *Candidate) Adopt(v memberbytes.Verdict) Step {
 		}
 		return End
 	}
+	c.countTerm(v.Ballot)
 	c.last = v.Ballot
 	switch {
 	case c.holds && (v.Yields || !c.Standing):

@@ -30,6 +30,7 @@ type Config struct {
 	Settings      kgox.Settings // the group and its timeouts
 	Candidate     ballot.Candidate
 	TakeoverDelay time.Duration
+	StepDownAfter int // 0 for never
 
 	Lead     leadership.LeadFunc // may be nil
 	Events   *events.Emitter
@@ -94,6 +95,7 @@ func Start(cfg Config) (*Election, error) {
 		return nil, err
 	}
 	cfg.Settings.ClientID = kgox.Value[string](client, kgo.ClientID)
+	cfg.Candidate.MayStepDown = cfg.StepDownAfter > 0
 
 	e := &Election{
 		cfg: cfg, client: client, channel: ch, me: cfg.Candidate,

@@ -93,12 +93,16 @@ func (g *group) start(name string, options ...func(*Config)) *candidate {
 		option(&cfg)
 	}
 	lead := cfg.Lead
+	var previous *leadership.Term // of this candidate's last call
 	cfg.Lead = func(ctx context.Context, term *leadership.Term) error {
 		defer g.running.Add(-1)
 		running := g.running.Add(1)
 		before := g.token.Swap(term.Token())
 		overlaps := running > 1 && !g.mayOverlap
-		if overlaps || term.Token() <= before {
+		restarted := term == previous && term.Token() == before
+		previous = term
+		staleToken := term.Token() <= before && !restarted
+		if overlaps || staleToken {
 			g.t.Errorf("%s leads with token %d after %d, and %d Lead calls run; want a higher token and one call", name, term.Token(), before, running)
 		}
 		return lead(ctx, term)

@@ -96,7 +96,7 @@ func (e *Election) mustRejoin() bool {
 		return xsync.Closed(e.term.Done()) && e.ctx.Err() == nil && e.me.Release(e.term.Token())
 	}
 	leaderPayloadChanged := now.Holds && !slices.Equal(now.Payload, e.sent.Payload)
-	return now.Candidate != e.sent.Candidate || now.Priority != e.sent.Priority || leaderPayloadChanged
+	return now.Candidate != e.sent.Candidate || e.me.PriorityChanged(e.sent.Priority) || leaderPayloadChanged
 }
 
 // candidacyLocked returns the metadata for the next JoinGroup. An evicted process does not stand until its Lead

@@ -110,7 +110,10 @@ func (e *Election) newTermLocked(m *membership, generation int32, token int64) *
 		e.emit(event)
 	})
 	t.SetToken(token)
-	t.Bind(leadership.Binding{Lease: m.lease, Previous: e.term, Source: e.heartbeats(m), Lost: m.cancel, Faults: e.cfg.Events.Faults()})
+	t.Bind(leadership.Binding{
+		Lease: m.lease, Previous: e.term, Source: e.heartbeats(m), Lost: m.cancel,
+		Faults: e.cfg.Events.Faults(), Limit: e.failureLimitLocked(t),
+	})
 	return t
 }
 

@@ -51,6 +51,7 @@ type Binding struct {
 	Lost func(cause error)
 	// Faults, if set, receives the failures of Lead.
 	Faults *faults.Board
+	Limit  FailureLimit
 }
 
 // A Term is one period of leadership.
@@ -161,6 +162,7 @@ func (t *Term) Lead(lead LeadFunc, panicked safecall.PanicFunc) {
 	returned := t.watchEnd(board)
 	defer returned()
 
+	failures := failureCount{limit: t.binding.Limit, termBegan: time.Now()}
 	var done error
 	var lasted time.Duration // the last call
 	safecall.Restart(ctx, "Lead", panicked, func() error {
@@ -175,6 +177,12 @@ func (t *Term) Lead(lead LeadFunc, panicked safecall.PanicFunc) {
 		return cmp.Or(err, errReturnedEarly)
 	}, func(err error, delay time.Duration) {
 		board.Set(faults.Lead, fmt.Errorf("HooksConfig.Lead failed: %w", err))
+		mustStepDown := failures.add(lasted)
+		if mustStepDown {
+			t.Emit(events.Event{Kind: events.LeadFailed, Err: err, Reason: "stepping down"})
+			t.binding.Limit.StepDown(failures.inARow, err)
+			return
+		}
 		t.Emit(events.Event{Kind: events.LeadFailed, Err: err, Reason: fmt.Sprintf("restarting Lead in %s", delay)})
 	})
 	if done != nil && ctx.Err() == nil {
