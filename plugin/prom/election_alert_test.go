@@ -2,9 +2,11 @@ package prom_test
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"strconv"
 	"testing"
@@ -58,6 +60,62 @@ func (s *electionScene) failOver(gap time.Duration) {
 	time.AfterFunc(time.Minute, func() { _ = leader.Close(context.Background()) })
 }
 
+// failEverywhere starts candidates whose Lead always fails after some time, and which step down.
+func (s *electionScene) failEverywhere(candidates int, stepDownAfter int64, takes time.Duration) {
+	cfg := member.ElectionConfig{Lead: func(context.Context, member.Term) error {
+		time.Sleep(takes)
+		return errors.New("no database")
+	}}
+	stepDownField(&cfg).SetInt(stepDownAfter)
+	var election *member.Election
+	for range candidates {
+		election = s.stand(namedElection, cfg)
+	}
+	before, _ := election.Leader()
+	s.t.Cleanup(func() {
+		if after, _ := election.Leader(); after.Fence == before.Fence {
+			s.t.Errorf("the term %s never ended, want its leader to step down", before.Fence)
+		}
+	})
+}
+
+// stepDownField uses reflection because these tests also run with the library version in go.mod, which may lack the field.
+func stepDownField(cfg *member.ElectionConfig) reflect.Value {
+	return reflect.ValueOf(cfg).Elem().FieldByName("StepDownAfter")
+}
+
+// recordElection runs a scene in virtual time, and returns the scraped series.
+func recordElection(t *testing.T, prepare func(*electionScene)) recording {
+	series := make(recording)
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		s := &electionScene{Kafka: kafka, t: t, registry: prometheus.NewPedanticRegistry()}
+		prepare(s)
+		for i := range scrapes {
+			time.Sleep(scrapeInterval)
+			series.scrape(t, s.registry, i)
+		}
+	})
+	return series
+}
+
+func TestAlertsReportOnlyTheFailingLeadWhileCandidatesStepDown(t *testing.T) {
+	if !stepDownField(new(member.ElectionConfig)).IsValid() {
+		t.Skip("this version of the library has no ElectionConfig.StepDownAfter")
+	}
+	leadFailing := []string{`alertname="MemberLeadFailing",group="` + namedElection + `"`}
+	var tests []map[string]any
+	for name, prepare := range map[string]func(*electionScene){
+		"a lone candidate":           func(s *electionScene) { s.failEverywhere(1, 3, 0) },
+		"three candidates":           func(s *electionScene) { s.failEverywhere(3, 3, 0) },
+		"a term per scrape interval": func(s *electionScene) { s.failEverywhere(3, 1, scrapeInterval) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			tests = append(tests, recordElection(t, prepare).wantAlerts(t, "group", leadFailing))
+		})
+	}
+	runPromtool(t, tests, writeManualsRule(t))
+}
+
 func TestAlertsFireForNamedElectionsWithoutALeader(t *testing.T) {
 	noLeader := []string{`alertname="ElectionHasNoLeader",group="` + namedElection + `"`}
 	var tests []map[string]any
@@ -87,16 +145,7 @@ func TestAlertsFireForNamedElectionsWithoutALeader(t *testing.T) {
 		{"only another group is running", func(s *electionScene) { s.stand("other", member.ElectionConfig{}) }, noLeader},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			series := make(recording)
-			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
-				s := &electionScene{Kafka: kafka, t: t, registry: prometheus.NewPedanticRegistry()}
-				test.prepare(s)
-				for i := range scrapes {
-					time.Sleep(scrapeInterval)
-					series.scrape(t, s.registry, i)
-				}
-			})
-			tests = append(tests, series.wantAlerts(t, "group", test.want))
+			tests = append(tests, recordElection(t, test.prepare).wantAlerts(t, "group", test.want))
 		})
 	}
 	runPromtool(t, tests, writeManualsRule(t))
