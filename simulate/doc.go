@@ -131,6 +131,9 @@
 // record from the new offset on has to be handled again before it is committed. Such runs have no failing records,
 // results, Pause or Seek.
 //
+// With "stepdown" in FAULTS, a leader whose Lead fails must end its term exactly as StepDownAfter requires. From then
+// on it has the lowest priority, and must not take over.
+//
 // # Liveness
 //
 // Every few minutes the faults stop: the network heals, pauses end and the coordinator finishes loading. A

@@ -15,7 +15,7 @@ import (
 )
 
 // defaultFaults is FAULTS if it is not set. The top of walks.sh describes each name.
-const defaultFaults = "cut,early,late,load,lost,reject,move,slow,mixed,freeze,grow,reconfigure,followers,crashloop," +
+const defaultFaults = "cut,early,late,load,lost,reject,move,slow,mixed,freeze,grow,reconfigure,followers,crashloop,stepdown," +
 	"delete,latency,bandwidth,busy,overload,drop,rst,clock,subscribe,fallback,session,takeover"
 
 // hostFaults hit the network of one process for d.
@@ -44,6 +44,7 @@ type selection struct {
 	mixed      bool // some members use KIP-848, and the group converts between the protocols
 	fallbacks  bool // with mixed, some members are configured for KIP-848, but fall back to the classic protocol
 	delays     bool // candidates use TakeoverDelay
+	stepsDown  bool // candidates use StepDownAfter, and the Lead of some fails
 	resets     bool // the group's offsets are changed while it runs
 	static     bool // some members have an instance id, and restart
 	topics     bool // members differ in their topics, and a restart may change them
@@ -72,6 +73,8 @@ func selectFaults(names string, seed uint64, load workload) (selection, error) {
 			}
 		case "takeover":
 			s.delays = load.kind == "Elect" && seed%3 != 1
+		case "stepdown":
+			s.stepsDown = load.kind == "Elect" && seed%2 == 1
 		case "reset":
 			s.resets = load.kind == "Run"
 		case "reject":

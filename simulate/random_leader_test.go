@@ -110,7 +110,9 @@ func (l *leaderHealth) observe(e exchange) {
 			l.visited = e.responded
 		}
 	case e.key() == kmsg.JoinGroup && p != nil && !p.observer:
-		l.joined[p.priority] = e.responded
+		if !p.steppedDown.Load() { // otherwise it may not take over
+			l.joined[p.priority] = e.responded
+		}
 	case p != nil && p == l.leader:
 		l.phases.observe(e)
 	}
@@ -152,7 +154,8 @@ func (l *leaderHealth) event(p *runProcess, e member.Event) {
 		if l.leader == p {
 			l.leader = nil
 		}
-		if !l.healthy(p) || l.displaced(p, e.Err) {
+		steppedDown := errors.Is(e.Err, errBrokenLead) // addStepDown checks whether that was due
+		if steppedDown || !l.healthy(p) || l.displaced(p, e.Err) {
 			return
 		}
 		if endedByConversion(l.c, e) || lostInJoin(e) && time.Since(l.visited) < time.Second {
@@ -183,7 +186,8 @@ func (l *leaderHealth) displaced(p *runProcess, why error) bool {
 		return true
 	}
 	for priority, joined := range l.joined {
-		if errors.Is(why, member.ErrSuperseded) && priority > p.priority && time.Since(joined) < l.quiet {
+		outranks := priority > p.priority || p.steppedDown.Load()
+		if errors.Is(why, member.ErrSuperseded) && outranks && time.Since(joined) < l.quiet {
 			return true
 		}
 	}

@@ -64,6 +64,8 @@ type runProcess struct {
 	ran        atomic.Bool // a partition handler was called
 	succeeded  atomic.Bool // a handler call returned nil, with a live context
 
+	steppedDown atomic.Bool // because of StepDownAfter
+
 	deferring member.Handler // nil unless it uses Defer or Sink
 
 	assigned []assign.TopicPartitions // from its last event; guarded by randomRun.mu
@@ -213,11 +215,15 @@ func (w *randomRun) kill(p *runProcess) {
 }
 
 func (w *randomRun) elect(p *runProcess) {
-	e := p.host.Elect("e", member.ElectionConfig{
+	cfg := member.ElectionConfig{
 		Priority: p.priority, Observer: p.observer, SessionTimeout: w.session, HeartbeatInterval: w.candidate,
 		TakeoverDelay: w.takeoverDelay(),
 		OnEvent:       func(e member.Event) { w.event(p, e) },
-	})
+	}
+	if w.stepsDown {
+		w.addStepDown(p, &cfg)
+	}
+	e := p.host.Elect("e", cfg)
 	p.leading, p.close = e.Leading, e.Close
 	p.state = e.State
 }

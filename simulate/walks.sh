@@ -24,6 +24,7 @@
 #              fallback          with mixed and a multiple of 4, some members fall back from KIP-848 to classic
 #              session           with mixed, the group's session timeout is raised during a fault, and later restored
 #              takeover          two thirds of the elections use TakeoverDelay
+#              stepdown          with an odd seed, elections use StepDownAfter, and Lead fails in half of the processes
 #              reset             the group's offsets are changed while it runs
 #            and, unless the seed is a multiple of 3, the grey faults:
 #              latency           a process's round trips take up to 800 ms, with jitter

@@ -64,7 +64,7 @@ func init() {
 			h.c.t.Fatal(err)
 		}
 		h.c.t.Cleanup(func() { h.closed(e.Close) })
-		return versionProcess{leading: e.Leading, close: e.Close, leader: func() string {
+		return versionProcess{leading: e.Leading, close: e.Close, resign: e.Resign, leader: func() string {
 			leader, _ := e.Leader()
 			return string(leader.Payload)
 		}}

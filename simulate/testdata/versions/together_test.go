@@ -2,6 +2,7 @@ package simulate
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -100,6 +101,8 @@ type versionProcess struct {
 	data       func() string  // the same
 	partitions func() []int32 // the same, which must not be empty
 	leader     func() string  // the leader's payload, as a candidate sees it
+
+	resign func(context.Context) error // only for a candidate of a release
 }
 
 func (p versionProcess) stop(t *T) {
@@ -156,6 +159,7 @@ func TestTogether(t *testing.T) {
 				t.Run("deploy/"+c.name, func(t *testing.T) { deployAndRollBack(t, release, c.settings, c.static) })
 			}
 			t.Run("election", func(t *testing.T) { shareAnElection(t, release) })
+			t.Run("stepping down", func(t *testing.T) { stepDownBeside(t, release) })
 			t.Run("notes", func(t *testing.T) { sendNotesTo(t, release) })
 			t.Run("traits", func(t *testing.T) { readTraitsOf(t, release) })
 			t.Run("warm-up", func(t *testing.T) { warmUpWithARelease(t, release) })
@@ -337,6 +341,45 @@ func shareAnElection(t *testing.T, release libraryVersion) {
 			time.Sleep(10 * time.Second)
 			start(leader)
 		}
+	})
+}
+
+// stepDownBeside has three broken candidates of the current version above a healthy one of the release, which also
+// computes the results.
+func stepDownBeside(t *testing.T, release libraryVersion) {
+	simulate(t, Setup{}, func(t *T, c *Cluster) {
+		healthy := release.elect(c.Host("healthy"))
+		time.Sleep(time.Minute)
+		var broken []*Election
+		for i := range int32(3) {
+			broken = append(broken, c.Host(fmt.Sprint("broken ", i)).Elect("e", member.ElectionConfig{
+				Priority: 3 - i, StepDownAfter: 2,
+				Lead: func(context.Context, member.Term) error {
+					time.Sleep(20 * time.Second)
+					return errors.New("no database")
+				},
+			}))
+			time.Sleep(5 * time.Second)
+		}
+		wantTerms := func(want int) {
+			for i, e := range broken {
+				terms, computed := len(e.Events(member.EventLeading)), len(e.Events(member.EventElected))
+				if terms != want || computed > 0 {
+					t.Errorf("broken candidate %d had %d terms and computed %d results, want %d and none", i, terms, computed, want)
+				}
+			}
+		}
+		time.Sleep(4 * time.Minute)
+		wantTerms(1)
+		if !healthy.leading() {
+			t.Errorf("the candidate of the release does not lead, want it to")
+		}
+
+		if err := healthy.resign(context.Background()); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(230 * time.Second) // into the sixth term of 41 s
+		wantTerms(3)
 	})
 }
 
