@@ -51,11 +51,12 @@ func run() error {
 		return fmt.Errorf("create the tables: %w", err)
 	}
 	client := []kgo.Opt{kgo.SeedBrokers(strings.Split(*brokers, ",")...)}
-	r := &relay{db: db, client: client, job: *job, topic: *topic}
+	r := &relay{db: db, client: client, job: *job, topic: *topic, maxBytes: batchBytes}
 
 	if *consume == "" {
 		election, err := member.Elect(*group, member.ElectionConfig{
 			Client: client, SessionTimeout: *session, Lead: r.lead, Logger: slog.Default(),
+			StepDownAfter: 3, // another process may still reach the database
 		})
 		if err != nil {
 			return err

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -11,35 +12,82 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/member"
 )
 
 const (
-	batchSize    = 500
+	batchRows    = 500
+	batchBytes   = 1_000_000 // fits Kafka's default max.message.bytes
 	pollInterval = 250 * time.Millisecond
 	timeout      = 10 * time.Second // of the claim, and of each batch
+	retryWindow  = 30 * time.Second // a call of Lead that lasts this long also resets Lead's backoff
 )
 
-// A relay moves the rows of the table outbox to a topic.
+var (
+	errBatchTooLarge = errors.New("the batch is too large for the topic")
+	errReplaced      = errors.New("the claim was replaced")
+)
+
+// A relay moves the rows of the table outbox to a topic. It needs no lock, because calls of Lead never overlap.
 type relay struct {
 	db     *pgxpool.Pool
 	client []kgo.Opt // how to connect to Kafka
 	job    string
 	topic  string
+
+	maxBytes    int64     // of a batch with several rows; shrinks until the topic accepts the batches
+	lastRelayed time.Time // when a batch was last published and deleted
 }
 
-// A row is a row of the table outbox.
+// A row is a row of the table outbox, as selectBatch returns it.
 type row struct {
 	ID         int64
 	Key, Value []byte
+	Total      int64 // the bytes of the batch, up to and including this row
+	HasNext    bool  // a later row is waiting
 }
 
-// lead relays until the term ends or anything fails. It retries nothing, because it is restarted after an
-// error, with a new producer and a new claim.
+// selectBatch reads the oldest rows: at most $1 rows and $2 bytes, but always the first row. It adds 100 bytes to
+// each row for the record's headers and framing.
+const selectBatch = `SELECT id, key, value, total, has_next FROM (
+		SELECT id, key, value,
+			sum(100 + coalesce(length(key), 0) + coalesce(length(value), 0)) OVER (ORDER BY id) AS total,
+			lead(id) OVER (ORDER BY id) IS NOT NULL AS has_next,
+			row_number() OVER (ORDER BY id) AS number
+		FROM outbox ORDER BY id LIMIT $1
+	) oldest WHERE total <= $2 OR number = 1 ORDER BY id`
+
+// lead relays until the term ends. It retries by itself while the relay makes progress, because each error that it
+// returns lengthens the backoff of Lead, and counts toward StepDownAfter.
 func (r *relay) lead(ctx context.Context, term member.Term) error {
-	producer, err := kgo.NewClient(slices.Concat(r.client, []kgo.Opt{kgo.TransactionalID(r.job), kgo.WithContext(ctx)})...)
+	for ctx.Err() == nil {
+		err := r.attempt(ctx, term)
+		fenced := errors.Is(err, errReplaced) || errors.Is(err, kerr.ProducerFenced) || errors.Is(err, kerr.InvalidProducerEpoch)
+		stuck := time.Since(r.lastRelayed) > retryWindow
+		switch {
+		case errors.Is(err, errBatchTooLarge):
+			slog.Info("retrying with smaller batches", "bytes", r.maxBytes)
+		case fenced, stuck, ctx.Err() != nil:
+			return err
+		default:
+			slog.Warn("retrying", "err", err)
+			sleep(ctx, time.Second)
+		}
+	}
+	return nil
+}
+
+// attempt relays with a new producer and a new claim, until the term ends or anything fails.
+func (r *relay) attempt(ctx context.Context, term member.Term) error {
+	producer, err := kgo.NewClient(slices.Concat(r.client, []kgo.Opt{
+		kgo.TransactionalID(r.job),
+		kgo.WithContext(ctx),
+		kgo.MetadataMinAge(100 * time.Millisecond), // kgo retries a rejected write only after a metadata refresh
+		kgo.ProducerBatchMaxBytes(100 << 20),       // the topic's limit decides whether a row is too large
+	})...)
 	if err != nil {
 		return err
 	}
@@ -52,21 +100,25 @@ func (r *relay) lead(ctx context.Context, term member.Term) error {
 	slog.Info("relaying", "claim", claimed, "token", term.FencingToken().Number)
 
 	for ctx.Err() == nil {
-		relayed, err := r.relayBatch(ctx, producer, claimed)
+		more, err := r.relayBatch(ctx, producer, claimed)
 		if err != nil {
 			return err
 		}
-		if relayed < batchSize {
-			select {
-			case <-time.After(pollInterval):
-			case <-ctx.Done():
-			}
+		if !more {
+			sleep(ctx, pollInterval)
 		}
 	}
 	return nil
 }
 
-// claim fences all earlier calls of lead, first in Kafka and then in the database. It returns a number above
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+}
+
+// claim fences all earlier attempts, first in Kafka and then in the database. It returns a number above
 // the stored one, even if the group's tokens have restarted.
 func (r *relay) claim(ctx context.Context, term member.Term, producer *kgo.Client) (claimed int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -94,33 +146,44 @@ func (r *relay) claim(ctx context.Context, term member.Term, producer *kgo.Clien
 }
 
 // relayBatch publishes the oldest rows, and then deletes them. If it fails in between, they are published again.
-func (r *relay) relayBatch(ctx context.Context, producer *kgo.Client, claimed int64) (relayed int, err error) {
+func (r *relay) relayBatch(ctx context.Context, producer *kgo.Client, claimed int64) (more bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 
 	var stored int64
 	if err := r.db.QueryRow(ctx, `SELECT token FROM fences WHERE job = $1`, r.job).Scan(&stored); err != nil {
-		return 0, fmt.Errorf("check the claim: %w", err)
+		return false, fmt.Errorf("check the claim: %w", err)
 	}
 	if stored != claimed {
-		return 0, fmt.Errorf("claim %d was replaced by %d; if this recurs, check that only one group runs job %q", claimed, stored, r.job)
+		return false, fmt.Errorf("%w (%d by %d); if this recurs, check that only one group runs job %q", errReplaced, claimed, stored, r.job)
 	}
 
-	rows, _ := r.db.Query(ctx, `SELECT id, key, value FROM outbox ORDER BY id LIMIT $1`, batchSize)
+	rows, _ := r.db.Query(ctx, selectBatch, batchRows, r.maxBytes)
 	batch, err := pgx.CollectRows(rows, pgx.RowToStructByPos[row]) // also returns the error of Query
 	if err != nil {
-		return 0, fmt.Errorf("read the outbox: %w", err)
+		return false, fmt.Errorf("read the outbox: %w", err)
 	}
 	if len(batch) == 0 {
-		return 0, nil
+		return false, nil
 	}
-	if err := r.publish(ctx, producer, claimed, batch); err != nil {
-		return 0, fmt.Errorf("publish rows %d to %d to topic %q: %w", batch[0].ID, batch[len(batch)-1].ID, r.topic, err)
+	last := batch[len(batch)-1]
+
+	err = r.publish(ctx, producer, claimed, batch)
+	tooLarge := errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge)
+	switch {
+	case tooLarge && len(batch) > 1:
+		r.maxBytes = last.Total / 2 // about half of the topic's limit at worst, so it need not grow again
+		return false, errBatchTooLarge
+	case tooLarge:
+		return false, fmt.Errorf("row %d is too large for topic %q; fix or delete it, or raise max.message.bytes: %w", last.ID, r.topic, err)
+	case err != nil:
+		return false, fmt.Errorf("publish rows %d to %d to topic %q: %w", batch[0].ID, last.ID, r.topic, err)
 	}
 	if err := r.delete(ctx, claimed, batch); err != nil {
-		return 0, fmt.Errorf("delete the published rows: %w", err)
+		return false, fmt.Errorf("delete the published rows: %w", err)
 	}
-	return len(batch), nil
+	r.lastRelayed = time.Now()
+	return last.HasNext, nil
 }
 
 // publish commits a batch to Kafka. After an error, the producer is unusable. The next one aborts its transaction.

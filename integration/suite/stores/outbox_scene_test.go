@@ -72,14 +72,14 @@ func newOutbox(t *testing.T, l *lab) *outbox {
 func (o *outbox) use(kafka *cluster.Cluster) {
 	o.kafka = kafka
 	o.admin = kadm.NewClient(harness.NewClient(o.t, kafka))
-	o.createTopic(o.topic)
-	o.createTopic(o.input)
+	o.createTopic(o.topic, nil)
+	o.createTopic(o.input, nil)
 	harness.Produce(o.t, kafka, o.input, 1)
 }
 
 // createTopic creates one partition, so that all records are ordered.
-func (o *outbox) createTopic(topic string) {
-	if _, err := o.admin.CreateTopic(o.t.Context(), 1, 1, nil, topic); err != nil {
+func (o *outbox) createTopic(topic string, configs map[string]*string) {
+	if _, err := o.admin.CreateTopic(o.t.Context(), 1, 1, configs, topic); err != nil {
 		o.t.Fatal(err)
 	}
 	harness.WaitForTopic(o.t, o.kafka, topic)
@@ -132,7 +132,7 @@ func (o *outbox) start() *relay {
 	return r
 }
 
-// A claim is a call of Lead that has claimed the job.
+// A claim is an attempt of a leader that has claimed the job.
 type claim struct {
 	by     *relay
 	number int64

@@ -33,6 +33,12 @@ func TestOutboxExample(t *testing.T) {
 		{"unconfirmed claim", false, leaveClaimUnconfirmed},
 		{"late delete", false, delayDelete},
 		{"timeouts", false, timeOut},
+		{"backlog above the topic's limit", true, drainBacklog(256<<10, 600, 4000)},
+		{"backlog on a topic for tiny records", false, drainBacklog(2000, 100, 1500)},
+		{"backlog of rows above kgo's limit", false, drainBacklog(4<<20, 5, 3<<20)},
+		{"oversized row", true, nameOversizedRow},
+		{"failures between batches", false, failBetweenBatches},
+		{"leader without a database", false, loseOnlyTheDatabase},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			if !test.inCI {
@@ -97,7 +103,7 @@ func recreateInput(o *outbox) {
 		o.t.Fatal(err)
 	}
 	awaitExpiry(o) // the group has lost its offsets
-	o.createTopic(o.input)
+	o.createTopic(o.input, nil)
 }
 
 func moveCluster(o *outbox) {
