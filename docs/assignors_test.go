@@ -23,6 +23,7 @@ var sampleAssignors = []struct {
 }{
 	{"README.md", "canary :=", `Label("track", "canary", "")`},
 	{"docs/start/quick-start.md", "canary :=", `Label("track", "canary", "")`},
+	{"docs/library/assignors.md", "capped :=", ""},
 	{"docs/library/custom-assignors.md", "canary :=", `Label("track", "canary", "")`},
 	{"docs/library/custom-assignors.md", "lighter :=", ""},
 	{"docs/library/custom-assignors.md", "priority :=", `Label("priority", "1", "2", "")`},

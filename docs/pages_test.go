@@ -78,6 +78,7 @@ var imports = map[string]string{
 	"transact":   "github.com/groupkit/groupkit/member/transact",
 	"strconv":    "strconv",
 	"strings":    "strings",
+	"sync":       "sync",
 	"syscall":    "syscall",
 	"testing":    "testing",
 	"time":       "time",
@@ -122,6 +123,9 @@ oldBalancer kgo.GroupBalancer
 	publishAsync   func(context.Context, []byte, func(error))
 	claim          func(context.Context, member.Term) (int64, error)
 	report         func(context.Context, int64) error
+	fenced         func(context.Context, int64, func(context.Context, *sql.Tx) error) error
+	bill           func(context.Context, *sql.Tx, time.Time) error
+	runTask        func(context.Context, int32, member.FencingToken)
 
 	// Stand-ins for packages of other modules.
 	otel struct {
@@ -143,7 +147,7 @@ type promMetrics struct {
 
 var goFence = regexp.MustCompile("(?ms)^```go\n(.*?)^```$")
 
-// TestSnippetsCompile builds each Go snippet as the body of a function.
+// TestSnippetsCompile builds each Go snippet as the body of a function, or at the top level if it declares methods.
 func TestSnippetsCompile(t *testing.T) {
 	root, err := filepath.Abs("..")
 	if err != nil {
@@ -201,7 +205,11 @@ func program(snippet, page string, line int) (string, error) {
 		body = append(body, text)
 	}
 	const head = "package snippets\n"
-	function := "func _() error {\n" + fmt.Sprintf("//line %s:%d\n", page, line) + strings.Join(body, "") + "return nil\n}\n"
+	function := fmt.Sprintf("//line %s:%d\n", page, line) + strings.Join(body, "")
+	declaresMethods := strings.Contains(snippet, "\nfunc (")
+	if !declaresMethods {
+		function = "func _() error {\n" + function + "return nil\n}\n"
+	}
 	files := token.NewFileSet()
 	file, err := parser.ParseFile(files, "", head+function, 0)
 	if err != nil {

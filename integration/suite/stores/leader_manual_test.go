@@ -25,6 +25,9 @@ const (
 	inBetween    release = "between"
 	withElect    release = "elect"
 	withStepDown release = "step-down"
+	withSchedule release = "schedule"
+	withSkipping release = "skipping" // a schedule that skips missed ticks
+	withTasks    release = "tasks"
 )
 
 // lockedOut is the error of withToken.
@@ -45,6 +48,9 @@ func TestLeaderManual(t *testing.T) {
 		"a failing candidate steps down":  stepDown,
 		"an operator evicts a bad leader": evictLeader,
 		"a static leader must be evicted": evictStaticLeader,
+		"a schedule runs each tick once":  keepSchedule,
+		"a schedule skips missed ticks":   skipMissedTicks,
+		"tasks move without an overlap":   moveTasks,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -153,8 +159,9 @@ var codeBlock = regexp.MustCompile("(?ms)^```\\w+\n(.*?)^```$")
 
 // manualSample returns the code block that contains a text, with the test's addresses and interval.
 func manualSample(t *testing.T, text string) string {
-	settings := strings.NewReplacer(`"localhost:9092"`, "*broker", `"billing-reports"`, `*group+"-election"`, "time.Minute", "time.Second/4")
-	for _, name := range []string{"leader-hook.md", "leader-election.md"} {
+	settings := strings.NewReplacer(`"localhost:9092"`, "*broker", `"billing-reports"`, `*group+"-election"`, "time.Minute", "time.Second/4",
+		"NewTicker(time.Second)", "NewTicker(time.Second/10)", "hour'", "second'")
+	for _, name := range []string{"leader-hook.md", "leader-election.md", "stateful.md"} {
 		page, err := os.ReadFile("../../../docs/library/" + name)
 		if err != nil {
 			t.Fatal(err)
@@ -170,7 +177,12 @@ func manualSample(t *testing.T, text string) string {
 }
 
 func writeReportProgram(t *testing.T) (path string) {
-	functions := template.FuncMap{"sample": func(text string) string { return manualSample(t, text) }}
+	functions := template.FuncMap{
+		"sample": func(text string) string { return manualSample(t, text) },
+		"withUpdate": func(statement, code string) string {
+			return regexp.MustCompile("UPDATE schedules[^`]*").ReplaceAllLiteralString(code, statement)
+		},
+	}
 	program := template.Must(template.New("report.go.tmpl").Funcs(functions).ParseFiles("testdata/report.go.tmpl"))
 	var source bytes.Buffer
 	if err := program.Execute(&source, nil); err != nil {
