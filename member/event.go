@@ -38,9 +38,9 @@ const (
 	// still runs, with equal weights.
 	//
 	// The leader retries in a new rebalance, with a backoff that doubles from 10 s
-	// to 5 minutes, and [Health.Err] reports the failure meanwhile. Neither applies
-	// to missing weights with AutoBalance or ReplanOnLoad, which trigger their own
-	// rebalances.
+	// to 5 minutes, and [Health.Err] reports the failure meanwhile. If only the
+	// weights were missing and AutoBalance or ReplanOnLoad is set, there is no such
+	// retry or report, because those features trigger their own rebalances.
 	EventFallback EventKind = "fallback"
 	// EventPlanned: the leader is sending the plan in Event.Plan. Event.Stats
 	// describes its balance and moves.
@@ -53,7 +53,7 @@ const (
 	EventLeading EventKind = "leading"
 	// EventLeadFailed: Lead panicked, or returned during its term with anything
 	// other than ErrTermDone. It is restarted after the delay given in
-	// Event.Reason.
+	// Event.Reason, unless the leader steps down; see [ElectionConfig.StepDownAfter].
 	EventLeadFailed EventKind = "lead-failed"
 	// EventLeadDone: Lead returned ErrTermDone, and does not run again in this
 	// term. Err is the returned error.
@@ -61,7 +61,8 @@ const (
 	// EventLoadUnknown: the leader could not determine the group's load for
 	// [HooksConfig.ReplanOnLoad] or [Config.AutoBalance]. [Event.Err] is the
 	// cause. The leader tries again at the next periodic check. If members send no
-	// measurements, [Event.Subject] is one of them; that is reported once an hour.
+	// measurements, the event is emitted once an hour, and [Event.Subject] names one
+	// of those members.
 	EventLoadUnknown EventKind = "load-unknown"
 	// EventLoadRebalance: Config.AutoBalance is triggering a rebalance.
 	// Event.Reason says why, Event.Subject is the busiest member at risk, and
@@ -133,8 +134,8 @@ const (
 	// EventHandlerFailed: a handler call, its output or its [Ack] failed with
 	// [Event.Err]. Event.Offset and Event.Records identify the failed records, and
 	// Event.Attempt is the number of the attempt. It is 0 if the attempt does not
-	// count, for example because the error is [Unavailable], or the failed output
-	// may not be the call's.
+	// count, for example because the error is [Unavailable], or because the record
+	// that could not be produced may have come from another call.
 	//
 	// The event also reports these failures:
 	//

@@ -87,10 +87,11 @@ type HooksConfig struct {
 	// returns the reason.
 	//
 	// Lead runs nowhere while another Kafka client leads the group, as is usual
-	// during a migration. Use [Elect] for work that cannot wait. A follower cannot
-	// see who leads, so it logs a warning whenever a rebalance leaves other clients
-	// in the group, at most every five minutes, unless the leader has Announce set.
-	// [Hooks], and members of a "sticky" group, need Announce to notice most clients.
+	// during a migration. Use [Elect] for work that cannot wait. Unless the leader
+	// has Announce set, a follower cannot see which member leads. It therefore logs
+	// a warning after a rebalance if the group contains other clients, at most every
+	// five minutes. With [Hooks], or with the protocol "sticky", a follower detects
+	// most other clients only if Announce is set.
 	//
 	// Check ctx.Err before each action that must not overlap with another leader.
 	// If the term ends while the process is suspended, ctx.Err reports that as
@@ -103,6 +104,10 @@ type HooksConfig struct {
 	// Lead with the same ctx and term, after a backoff that doubles from 1 s to
 	// 30 s. A run longer than 30 s resets the backoff. The return value is
 	// ignored once ctx is canceled. A [Member] reports the failure in [Health.Err].
+	//
+	// A member whose Lead keeps failing remains the leader, because a consumer group
+	// cannot choose its leader. To let another process try, use [Elect] with
+	// [ElectionConfig.StepDownAfter].
 	//
 	// Lead runs on its own goroutine, never concurrently with itself, and does
 	// not block rebalances. It must not call Close, which waits for it.
@@ -150,10 +155,12 @@ type HooksConfig struct {
 	ReplanOnLoad LoadPolicy
 
 	// ReplanInterval is the minimum time between rebalances triggered by
-	// Replan. The default is 10 s. It is also the pause between the end of one
-	// plan's moves and the rebalance for its postponed moves; see
-	// [assign.Plan.Postponed].
-	// If OnPlan sets that to a negative number, the leader triggers no further step.
+	// Replan. The default is 10 s.
+	//
+	// If a plan postpones some moves (see [assign.Plan.Postponed]), the leader also
+	// waits this long after the plan's other moves have finished, and then triggers
+	// the next rebalance. OnPlan can prevent that rebalance by setting Postponed to
+	// a negative number.
 	ReplanInterval time.Duration
 
 	// PlanTimeout limits how long the leader takes to compute an assignment. It
@@ -169,7 +176,7 @@ type HooksConfig struct {
 	// Logger logs each event, and the stack traces of recovered panics.
 	//
 	// If neither Logger nor OnEvent is set, warnings and errors go to
-	// [slog.Default], and a cause that repeats is logged at most once a minute. With
+	// [slog.Default], and a repeated error is logged at most once a minute. With
 	// only OnEvent, nothing is logged. For silence, use slog.New(slog.DiscardHandler).
 	//
 	// Some failures have no event, such as a callback that hangs or a fencing token
@@ -233,8 +240,8 @@ func (h Hold) check() error {
 // While the group keeps up, there is no backlog and all partitions weigh the
 // same. The baseline keeps a small backlog from moving partitions.
 //
-// Age comes from end offsets that the leader samples every 10 s. Only in its
-// first 30 s does a leader rely on record timestamps.
+// The leader determines the age of records by sampling the end offsets every 10 s.
+// A new leader has too few samples, so it uses record timestamps for its first 30 s.
 type LoadPolicy struct {
 	// Every is the interval between checks. The default, 0, disables them.
 	Every time.Duration
@@ -244,9 +251,10 @@ type LoadPolicy struct {
 	// would in an ideal assignment. The ratio that is compared with Imbalance is
 	// MaxLoad / LowerBound in [assign.Stats], so 1 is perfectly even.
 	//
-	// If the assignor is the result of [assign.Prefer], also inside LimitMoves, each
-	// check runs it without a rebalance. The ratio is then the largest factor by
-	// which its plan would lower a member's load.
+	// If the assignor comes from [assign.Prefer], even if LimitMoves wraps it, the
+	// leader computes a trial assignment at each check, without a rebalance. It
+	// divides each member's current load by its load in that assignment, and
+	// compares the highest result with Imbalance.
 	Imbalance float64
 
 	// Looks is how many consecutive checks must find the load uneven before the

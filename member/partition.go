@@ -22,9 +22,9 @@ type Partition struct {
 func (p Partition) String() string { return fmt.Sprintf("%s[%d]", p.Topic, p.Number) }
 
 // TopicID returns the ID that Kafka assigned to the partition's topic (KIP-516).
-// ctx must be that of the open function of [Member.RunPartitions] or of
-// [PartitionHandler.Start], or be derived from it. A handler gets the same ID in
-// both, and only that topic's records.
+// ctx must be the context passed to the open function of [Member.RunPartitions] or
+// to [PartitionHandler.Start], or be derived from it. Both contexts have the same
+// ID, and the handler receives records only from the topic with that ID.
 //
 // A topic that is deleted and recreated keeps its name, but gets a new ID, and its
 // offsets start over. Include the ID in the key of stored offsets. Otherwise Start
@@ -76,7 +76,8 @@ type PartitionHandler interface {
 	// returned. It is canceled before another member can own the partition, with
 	// the exceptions listed under "Leadership and leases" in the package
 	// documentation. If the partition is revoked during Start, ctx is canceled
-	// immediately.
+	// immediately. Close must cancel the background work and wait for it, or the
+	// work can overlap with that of the next owner.
 	//
 	// fence is a fencing token for writes to external stores. fence.Number is
 	// higher than that of every earlier owner of this partition. Do not compare
@@ -94,10 +95,11 @@ type PartitionHandler interface {
 	//
 	// The exception is a Handle that calls [Each] and returns its error. The records
 	// that Each has finished then count as handled, so rolling them back loses
-	// them. Use a loop inside a transaction.
+	// them. Inside a transaction, use a plain loop instead of Each.
 	//
-	// The next call waits for the call's output, and for its Acks from [Defer]. If
-	// those fail, the records are delivered again, although Handle returned nil.
+	// Before it calls Handle again, the member waits until the records that Handle
+	// produced are written, and its Acks from [Defer] are done. If a write or an Ack
+	// fails, the input records are redelivered, although Handle returned nil.
 	//
 	// If the store rejects the fencing token, return that error. It means that
 	// the partition has a new owner, and ctx is canceled as soon as the member

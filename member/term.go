@@ -23,8 +23,8 @@ type Term struct {
 	check  func(context.Context) error
 }
 
-// FencingToken returns the term's fencing token, to include in writes to external
-// stores. It is constant for the whole term.
+// FencingToken returns the term's fencing token, which is constant for the whole
+// term. [FencingToken] explains how Lead protects its writes with it.
 func (t Term) FencingToken() FencingToken {
 	return FencingToken{Group: t.Group, Member: t.Member, Number: cmp.Or(t.number, int64(t.Generation))}
 }
@@ -65,15 +65,23 @@ func leadFunc(lead func(context.Context, Term) error) leadership.LeadFunc {
 // A FencingToken is a number that increases with each [Term] of
 // leadership, or with each new owner of a partition (see [PartitionHandler]).
 // It lets an external store reject late writes from a former leader or owner.
-// The store keeps the highest token that it has seen, and rejects writes with a
-// lower one. In a database, store Number in a 64-bit column:
+//
+// For a partition owner, the store keeps the highest token that it has seen, and
+// rejects writes with a lower one. In a database, store Number in a 64-bit column:
 //
 //	UPDATE job SET state = $1, fence = $2 WHERE id = $3 AND fence <= $2
+//
+// That check suits partition owners, but it can lock out a leader, whose token can
+// restart at 1. Each call of Lead should instead claim its number from the store:
+// in one transaction, raise the stored number by 1 and to at least Number, call
+// [Term.Check], and commit. Each write then checks that the claimed number is still
+// stored. See "A fenced write" in docs/library/leader-hook.md.
 //
 // A partition owner's token is the previous owner's plus 1, but at least the
 // time in Unix microseconds. The previous token is stored with the partition's
 // committed offset, so clocks matter only if that token is lost, for example
-// with its group. A token can also repeat; see [StaleToken] for both cases.
+// because the group was deleted. A token can also repeat; see [StaleToken] for
+// both cases.
 //
 // A leader's token in a consumer group is based on the generation in which the
 // term started. Each term starts in a new generation, so a later term has a
@@ -101,11 +109,6 @@ func leadFunc(lead func(context.Context, Term) error) leadership.LeadFunc {
 //     its cluster was rebuilt, or it moved to another cluster without them.
 //   - The job moved to the group from an [Election], for example in a rollback.
 //
-// After tokens restart, such a store rejects the current leader's writes. Each
-// call of Lead should therefore claim its number from the store: in one
-// transaction, raise the stored number by 1 and to at least Number, call
-// [Term.Check], and commit. See docs/library/leader-hook.md.
-//
 // In an [Election], Number is the time at which the term was granted, in Unix
 // milliseconds. It is raised if necessary to exceed every token that the
 // candidates have seen. Because it is a time, it keeps increasing even if the
@@ -127,14 +130,17 @@ func (f FencingToken) Compare(other FencingToken) int { return cmp.Compare(f.Num
 // String formats the token for logs.
 func (f FencingToken) String() string { return fmt.Sprintf("%s@%d by %s", f.Group, f.Number, f.Member) }
 
-// StaleToken returns the error with which [PartitionHandler.Start] reports that
-// the store rejected its fencing token, and holds an equal or higher one, passed
-// as stored. Start may wrap the error. If the member still owns the partition, it
+// StaleToken returns an error for [PartitionHandler.Start] to return if the store
+// rejects its fencing token. Pass the store's token, which is equal or higher, as
+// stored. Start may wrap the error. If the member still owns the partition, it
 // calls Start again after Config.Backoff, with a token above stored. A former
 // owner gets no such token, because the coordinator rejects its commit.
 //
-// The current owner's token is stale if Kafka lost the previous one, and that came from a
-// clock ahead of this member's. A token can also repeat after a partition has had two owners at once.
+// A store can reject the current owner's token in two cases:
+//
+//   - Kafka has lost the previous token, and the clock of the member that created
+//     it was ahead of this member's clock.
+//   - The partition had two owners at once, so the same token was issued twice.
 //
 // stored must be below 2^62 - 1. Otherwise the error is an ordinary failure, as
 // it is if Handle returns it.
