@@ -20,14 +20,14 @@ import (
 
 const (
 	batchRows    = 500
-	batchBytes   = 1_000_000 // fits Kafka's default max.message.bytes
+	batchBytes   = 16 << 20
 	pollInterval = 250 * time.Millisecond
 	timeout      = 10 * time.Second // of the claim, and of each batch
 	retryWindow  = 30 * time.Second // a call of Lead that lasts this long also resets Lead's backoff
 )
 
 var (
-	errBatchTooLarge = errors.New("the batch is too large for the topic")
+	errBatchTooLarge = errors.New("the batch is too large for the topic or the timeout")
 	errReplaced      = errors.New("the claim was replaced")
 )
 
@@ -82,12 +82,16 @@ func (r *relay) lead(ctx context.Context, term member.Term) error {
 
 // attempt relays with a new producer and a new claim, until the term ends or anything fails.
 func (r *relay) attempt(ctx context.Context, term member.Term) error {
-	producer, err := kgo.NewClient(slices.Concat(r.client, []kgo.Opt{
+	options := slices.Concat(r.client, []kgo.Opt{
 		kgo.TransactionalID(r.job),
 		kgo.WithContext(ctx),
 		kgo.MetadataMinAge(100 * time.Millisecond), // kgo retries a rejected write only after a metadata refresh
-		kgo.ProducerBatchMaxBytes(100 << 20),       // the topic's limit decides whether a row is too large
-	})...)
+	})
+	if r.hasShrunk() {
+		// kgo splits batches at 1 MB, and rejects larger rows. From now on, only the topic's limit applies.
+		options = append(options, kgo.ProducerBatchMaxBytes(100<<20))
+	}
+	producer, err := kgo.NewClient(options...)
 	if err != nil {
 		return err
 	}
@@ -110,6 +114,8 @@ func (r *relay) attempt(ctx context.Context, term member.Term) error {
 	}
 	return nil
 }
+
+func (r *relay) hasShrunk() bool { return r.maxBytes < batchBytes }
 
 func sleep(ctx context.Context, d time.Duration) {
 	select {
@@ -170,9 +176,11 @@ func (r *relay) relayBatch(ctx context.Context, producer *kgo.Client, claimed in
 
 	err = r.publish(ctx, producer, claimed, batch)
 	tooLarge := errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge)
+	tooSlow := errors.Is(err, context.DeadlineExceeded) && last.Total > 1<<20
+	mayFitLater := len(batch) > 1 || !r.hasShrunk()
 	switch {
-	case tooLarge && len(batch) > 1:
-		r.maxBytes = last.Total / 2 // about half of the topic's limit at worst, so it need not grow again
+	case (tooLarge || tooSlow) && mayFitLater:
+		r.maxBytes = min(r.maxBytes, last.Total) / 2
 		return false, errBatchTooLarge
 	case tooLarge:
 		return false, fmt.Errorf("row %d is too large for topic %q; fix or delete it, or raise max.message.bytes: %w", last.ID, r.topic, err)

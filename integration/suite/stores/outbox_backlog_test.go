@@ -55,6 +55,19 @@ func drainBacklog(limit, rows, bytes int) func(*outbox) {
 	}
 }
 
+func drainLoneRow(o *outbox) {
+	o.limitTopic(4 << 20)
+	o.startIdle()
+	o.insert(1, 3<<20)
+}
+
+func timeOutLargeBatch(o *outbox) {
+	o.insert(400, 4000)
+	write := setTrap(o, moment{name: "the write of the backlog", matches: hasText("backlog")})
+	o.start().awaitOutput(o.t, "smaller batches")
+	write.release()
+}
+
 func nameOversizedRow(o *outbox) {
 	o.stopWriting()
 	o.limitTopic(256 << 10)

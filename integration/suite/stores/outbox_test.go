@@ -36,6 +36,8 @@ func TestOutboxExample(t *testing.T) {
 		{"backlog above the topic's limit", true, drainBacklog(256<<10, 600, 4000)},
 		{"backlog on a topic for tiny records", false, drainBacklog(2000, 100, 1500)},
 		{"backlog of rows above kgo's limit", false, drainBacklog(4<<20, 5, 3<<20)},
+		{"a lone row above kgo's limit", false, drainLoneRow},
+		{"large batch times out", false, timeOutLargeBatch},
 		{"oversized row", true, nameOversizedRow},
 		{"failures between batches", false, failBetweenBatches},
 		{"leader without a database", false, loseOnlyTheDatabase},
