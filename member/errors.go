@@ -75,10 +75,13 @@ var ErrTermDone = leadership.ErrDone
 // With the classic protocol, Run normally returns ErrFenced within a heartbeat
 // interval. With KIP-848, the ID may belong to a crashed process whose session
 // has yet to expire. The new process therefore reports [EventLost] at once, but
-// retries for 3.25 session timeouts before Run returns ErrFenced: about 150 s by
-// default. It consumes nothing meanwhile, and is not ready. A classic member
-// waits as long if it may have fenced itself, after a coordinator failover or a
-// JoinGroup request without a response.
+// retries for 3.25 session timeouts before Run returns ErrFenced: about 150 s
+// by default. It consumes nothing meanwhile, and is not ready.
+//
+// A classic member retries for the same time after a coordinator failover, or
+// after a JoinGroup request that got no response. In these cases, the
+// coordinator may have mistaken the member's own earlier join for a second
+// process.
 var ErrFenced = errors.New("another process has this member's instance id")
 
 // ErrRevoked means that a partition was revoked. It appears in two places:
@@ -100,7 +103,8 @@ var ErrAbandoned = consume.ErrAbandoned
 // within [Config.StopTimeout]. It wraps the error of the last commit. No record
 // is lost, but the partitions' next owners handle those records again.
 //
-// [EventRevoked] reports the same for the final commit of revoked partitions.
+// If the final commit of a revoked partition fails, the Err of [EventRevoked]
+// wraps ErrUncommitted too.
 var ErrUncommitted = consume.ErrUncommitted
 
 // ErrInterrupted is the error that a handler should return when it stops early
