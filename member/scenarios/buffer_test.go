@@ -13,13 +13,14 @@ import (
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
+// The first total limit is a 128th of the buffer, from 4 KiB to 32 MiB.
 func TestFetchSizesFollowBufferBytesUnlessTheyAreSet(t *testing.T) {
 	for name, c := range map[string]struct {
 		cfg              member.Config
 		total, partition int32
 	}{
-		"default":         {member.Config{}, 8 << 20, 1 << 20},
-		"small buffer":    {member.Config{BufferBytes: 1000}, 1 << 20, 1 << 20},
+		"default":         {member.Config{}, 512 << 10, 1 << 20},
+		"small buffer":    {member.Config{BufferBytes: 1000}, 4 << 10, 1 << 20},
 		"large buffer":    {member.Config{BufferBytes: 1 << 40}, 32 << 20, 1 << 20},
 		"total":           {member.Config{Client: []kgo.Opt{kgo.FetchMaxBytes(60 << 20)}}, 60 << 20, 1 << 20},
 		"large partition": {member.Config{Client: []kgo.Opt{kgo.FetchMaxPartitionBytes(20 << 20)}}, 20 << 20, 20 << 20},
@@ -50,7 +51,8 @@ func TestALargeFetchIsNotTrimmedForAFastHandler(t *testing.T) {
 		kafka.CreateTopic("t", 1)
 		kafka.ProduceRecords(tinyRecords(0)...)
 		s := new(sink)
-		kafka.Start(onT(member.Config{BatchWait: fullFirstBatch, BufferBytes: 1 << 20}), s.handle).WaitCommitted()
+		large := []kgo.Opt{kgo.FetchMaxBytes(1 << 20)}
+		kafka.Start(onT(member.Config{BatchWait: fullFirstBatch, BufferBytes: 1 << 20, Client: large}), s.handle).WaitCommitted()
 		if sizes, _, _ := s.result(); len(sizes) != 1 {
 			t.Errorf("the calls had %v records, want one call for the one fetch", sizes)
 		}
