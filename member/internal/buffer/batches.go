@@ -9,11 +9,13 @@ import (
 // A volume is the size of some records, in a response and after decoding.
 type volume struct{ sent, memory int64 }
 
-func volumeOf(batch kgo.FetchBatchMetrics) volume {
-	const header = 61 // of a record batch
+// volumeOf takes the number of headers per record, which kgo does not report.
+func volumeOf(batch kgo.FetchBatchMetrics, headers int) volume {
+	const batchHeader = 61
+	overhead := recordBytes - wireOverhead + headers*headerBytes
 	return volume{
-		sent:   int64(batch.CompressedBytes + header),
-		memory: int64(batch.UncompressedBytes + batch.NumRecords*(recordBytes-wireOverhead)),
+		sent:   int64(batch.CompressedBytes + batchHeader),
+		memory: int64(batch.UncompressedBytes + batch.NumRecords*overhead),
 	}
 }
 
@@ -50,5 +52,6 @@ func (s *batchStats) size() int64 { return s.largest.get() + batchHeaderBytes }
 // a broker sends the start of the batch that exceeds the limit, and again with the next fetch.
 func (s *batchStats) limitFor(memory int64) int64 {
 	limit := int64(float64(max(memory, minPartitionFetchBytes)) / s.expansion)
+	limit = clamp(minPartitionFetchBytes, limit, 2*limit) // a cut-off batch would waste much of a small one
 	return max(limit/s.size(), 1) * s.size()
 }

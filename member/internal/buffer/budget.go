@@ -28,6 +28,7 @@ type budget struct {
 
 	sample    volume
 	expansion peak[float64] // of complete samples; the highest counts, because topics differ
+	latest    float64       // the expansion of the last complete sample
 	response  peak[int64]   // in bytes as sent
 
 	// Buffer.handled at the start of the previous and of the current period.
@@ -37,7 +38,10 @@ type budget struct {
 
 func (b *budget) observeResponse(bytes int64) {
 	now := time.Now()
-	b.response.note(now, bytes, batchMemory)
+	mayBePaused := b.buffer.demand.backlogs() > 0 // so a small response does not show that traffic is low
+	if bytes > b.response.get() || !mayBePaused {
+		b.response.note(now, bytes, batchMemory)
+	}
 	if now.Sub(b.periodStart) > handledPeriod {
 		b.handledAtPrevious = b.handledAtCurrent
 		b.handledAtCurrent = b.buffer.handled.Load()
@@ -51,7 +55,8 @@ func (b *budget) observeBatch(batch volume) (changed bool) {
 	if b.sample.memory < b.buffer.size/samplesPerBuffer {
 		return b.expansion.get() == 0
 	}
-	b.expansion.note(time.Now(), b.sample.expansion(), batchMemory)
+	b.latest = b.sample.expansion()
+	b.expansion.note(time.Now(), b.latest, batchMemory)
 	b.sample = volume{}
 	return true
 }
@@ -81,10 +86,20 @@ func (b *budget) free() int64 {
 // replaces only the handled records, and leaves a little for partitions that have none.
 func (b *budget) room() int64 {
 	size := b.buffer.size
-	handled := b.buffer.handled.Load() - b.handledAtPrevious
+	handled := b.handled()
 	wanted := clamp(2*handled, size/8, size*5/8)
 	replacement := clamp(handled/2, size/64, size/4)
-	return clamp(b.free(), max(replacement, minRoom), wanted)
+	return max(min(wanted, b.free()), replacement, minRoom)
+}
+
+// handled returns the room that it would take to fetch the recently handled records again. That exceeds their memory
+// if other records compress better.
+func (b *budget) handled() int64 {
+	memory := b.buffer.handled.Load() - b.handledAtPrevious
+	if b.latest == 0 {
+		return memory
+	}
+	return int64(float64(memory) * b.expansion.get() / b.latest)
 }
 
 // limit returns the total limit of a fetch, given the partition limit and the size of a producer batch.

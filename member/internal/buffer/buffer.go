@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // A Buffer counts the memory of all queues.
@@ -109,11 +111,12 @@ func (b *Buffer) waitWhile(ctx context.Context, limit time.Duration, condition f
 
 // A Response is the memory of one poll. It is freed when no queued record points into it.
 type Response struct {
-	buffer  *Buffer
-	queued  int64 // in the buffer before the poll
-	crowded bool  // earlier responses take too much memory, so the records of this one are copied
-	bytes   int64 // only the polling goroutine changes it, before Done
-	users   atomic.Int32
+	buffer           *Buffer
+	queued           int64 // in the buffer before the poll
+	crowded          bool  // earlier responses take too much memory, so the records of this one are copied
+	bytes            int64 // only the polling goroutine changes it, before Done
+	records, headers int   // likewise
+	users            atomic.Int32
 
 	// HeldBack is set by the polling goroutine before it queues the last record, which it had left in kgo.
 	HeldBack bool
@@ -137,8 +140,14 @@ func (b *Buffer) isCrowded() bool {
 	return wasteful || pinned-b.pending.Load() > b.size+b.size/2
 }
 
-// Add counts a record that the response holds.
-func (r *Response) Add(size int64) { r.bytes += size }
+// Add counts a record that the response holds, and returns its size.
+func (r *Response) Add(record *kgo.Record) int64 {
+	size := SizeOf(record)
+	r.bytes += size
+	r.records++
+	r.headers += len(record.Headers)
+	return size
+}
 
 // Crowded reports whether the response's records should be copied.
 func (r *Response) Crowded() bool { return r.crowded }
@@ -161,6 +170,7 @@ func (r *Response) MayOvershoot(bytes int64, blocked bool) bool {
 func (r *Response) Done(read int64) Load {
 	b := r.buffer
 	load := Load{buffer: b.size, share: b.share.Load(), queued: r.queued, read: read, decoded: r.bytes}
+	load.headers = r.headers / max(r.records, 1)
 	r.bytes = max(r.bytes, read)
 	b.pinned.Add(r.bytes)
 	r.release()

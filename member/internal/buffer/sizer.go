@@ -23,7 +23,7 @@ const (
 	// slowFetch is the read time from which a link is not given larger fetches.
 	slowFetch = time.Second
 
-	// batchMemory is how long the size of a batch counts after the last one that was as large.
+	// batchMemory is how long the largest batch, response or expansion counts, unless it recurs.
 	batchMemory = 10 * time.Second
 )
 
@@ -39,8 +39,9 @@ type Sizer struct {
 	minBytes                 int64 // kgo.FetchMinBytes; a broker delays a smaller response
 	maxBytes                 int64 // the highest total limit
 
-	budget budget
-	slow   bool // the last fetch took at least slowFetch
+	budget  budget
+	headers int  // per record, in the last poll
+	slow    bool // the last fetch took at least slowFetch
 
 	partition  int32 // the partition limit before it is lowered to the demand
 	inSessions int32 // the largest partition limit that a fetch session may still apply
@@ -121,13 +122,13 @@ func (s *Sizer) ObserveResponse(bytes int, took time.Duration) (full bool) {
 // ObserveBatch records the size of a fetched batch, and reports whether it exceeds the partition limit. A broker
 // returns one such batch per fetch, so other partitions may be waiting for their turn.
 func (s *Sizer) ObserveBatch(batch kgo.FetchBatchMetrics) (oversized bool) {
-	size := volumeOf(batch)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.buffer == nil {
 		return false
 	}
 	s.largestBatch = max(s.largestBatch, int64(batch.CompressedBytes))
+	size := volumeOf(batch, s.headers)
 	s.batches.sample.add(size)
 	if changed := s.budget.observeBatch(size); changed {
 		s.applyLocked()
@@ -142,6 +143,7 @@ type Load struct {
 	read, decoded int64
 	largestBatch  int64
 	full          bool
+	headers       int // per record
 }
 
 // IsFull reports whether a response took much of the total limit, so more partitions may be waiting.
@@ -160,6 +162,7 @@ func (s *Sizer) Resize(load *Load) (outdated bool) {
 	defer s.mu.Unlock()
 	load.largestBatch, s.largestBatch = s.largestBatch, 0
 	load.full, s.full = s.full, false
+	s.headers = load.headers
 	s.batches.update(load.largestBatch)
 	s.inSessions = max(s.inSessions, s.applied.partition)
 	if s.setsPartition {
@@ -201,7 +204,8 @@ func (s *Sizer) totalLimit(partition int64) int64 {
 	if !s.setsPartition {
 		limit = max(limit, partition)
 	}
-	return max(limit, s.minBytes, smallestFetchBytes)
+	awaited := min(s.minBytes, int64(s.initial.total))
+	return max(limit, awaited, smallestFetchBytes)
 }
 
 // demandLimit returns the partition limit that the handlers need. The first one cannot be made small: it
@@ -246,5 +250,5 @@ func (s *Sizer) fitBatches(load Load) int64 {
 // TakeRead returns the bytes that were fetched since the last call.
 func (s *Sizer) TakeRead() int64 { return s.read.Swap(0) }
 
-// Initial returns the client's configured limits for a whole fetch and for one partition.
-func (s *Sizer) Initial() (total, partition int32) { return s.initial.total, s.initial.partition }
+// PartitionBytes returns the client's configured kgo.FetchMaxPartitionBytes.
+func (s *Sizer) PartitionBytes() int32 { return s.initial.partition }

@@ -62,6 +62,7 @@ func TestTotalLimitFollowsTheBudget(t *testing.T) {
 		"the user's total":           {brokers: 4, expansion: 16, user: []kgo.Opt{kgo.FetchMaxBytes(50 * MiB)}, want: 50 * MiB},
 		"the user's partition limit": {brokers: 4, expansion: 16, user: []kgo.Opt{kgo.FetchMaxPartitionBytes(40 * MiB)}, want: 40 * MiB},
 		"the user's minimum":         {brokers: 4, expansion: 16, user: []kgo.Opt{kgo.FetchMinBytes(MiB)}, want: MiB},
+		"a very large minimum":       {brokers: 4, expansion: 16, user: []kgo.Opt{kgo.FetchMinBytes(200 * MiB)}, want: 8 * MiB},
 		"the user's read limit":      {brokers: 1, expansion: 1, handled: 64 * MiB, user: []kgo.Opt{kgo.BrokerMaxReadBytes(10 * MiB)}, want: 8 * MiB},
 	} {
 		s := newSizer(t, c.brokers, c.user...)
@@ -89,6 +90,38 @@ func TestTotalLimitGrowsAndFallsWithTheResponses(t *testing.T) {
 		respond(s, KiB, 1)
 		wantTotal(t, s, "with live traffic", 256*KiB)
 	})
+}
+
+func TestTotalLimitOutlastsAPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSizer(t, 1)
+		receive(new(s.buffer.NewAccount()), Arrival{Bytes: 1, Backlog: MiB})
+		respond(s, 8*MiB, 1)
+		time.Sleep(2 * batchMemory)
+		respond(s, 0, 1)
+		wantTotal(t, s, "after an empty response", 8*MiB)
+	})
+}
+
+func TestTotalLimitGrowsWithMixedCompression(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSizer(t, 1)
+		respond(s, MiB, 16)
+		s.buffer.handled.Store(MiB)
+		respond(s, 8*MiB, 1)
+		wantTotal(t, s, "after 1 MiB of uncompressed records was handled", 2*MiB)
+	})
+}
+
+func TestTotalLimitCountsHeaders(t *testing.T) {
+	s := newSizer(t, 1)
+	response := s.buffer.NewResponse()
+	size := response.Add(&kgo.Record{Headers: make([]kgo.RecordHeader, 20)})
+	s.Resize(new(response.Done(0)))
+	const records = 100_000
+	s.ObserveResponse(records*wireOverhead, 0)
+	s.ObserveBatch(kgo.FetchBatchMetrics{NumRecords: records, CompressedBytes: records * wireOverhead, UncompressedBytes: records * wireOverhead})
+	wantTotal(t, s, "with 20 headers", int32(8*MiB/size*wireOverhead))
 }
 
 func TestTotalLimitFallsOnASlowLink(t *testing.T) {

@@ -136,11 +136,13 @@ func (h *Hook) facts() blocked.Facts {
 	return facts
 }
 
-// expect announces fetches from a leader, for a member that owns that many partitions.
+// expect announces fetches from a leader, which is -1 if unknown, for a member that owns that many partitions.
 func (h *Hook) expect(leader int32, partitions int) {
 	h.update(leader, func(b *broker, now time.Time) {
 		h.partitions = partitions
-		h.useLocked(b, now)
+		if leader >= 0 {
+			h.useLocked(b, now)
+		}
 	})
 }
 
