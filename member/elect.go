@@ -148,7 +148,8 @@ func (e *Election) Resign(ctx context.Context) error { return e.election.Resign(
 
 // Campaign makes this process a candidate, after Resign or if it started with
 // [ElectionConfig.Observer] set. It also restores the priority of a process that
-// has stepped down; see [ElectionConfig.StepDownAfter].
+// has stepped down; see [ElectionConfig.StepDownAfter]. It does not block or end
+// the current term, so Lead may call it.
 func (e *Election) Campaign() { e.election.Update((*ballot.Candidate).Campaign) }
 
 // SetPriority changes the priority of this process. If the process has stepped

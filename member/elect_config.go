@@ -43,7 +43,8 @@ type ElectionConfig struct {
 	// and ties are broken arbitrarily. A candidate with a higher priority than
 	// the current leader takes over: the current leader's Lead is canceled, and
 	// the new leader starts once that Lead has returned. Candidates with equal
-	// priority never displace each other.
+	// priority never displace each other. StepDownAfter lowers the priority of a
+	// failing process, and reserves the lowest values for that.
 	Priority int32
 
 	// NoTakeover prevents this candidate from displacing a current leader,
@@ -119,9 +120,11 @@ type ElectionConfig struct {
 	// before it steps down again. If all candidates have stepped down, they take
 	// turns.
 	//
-	// A process that has stepped down announces a priority below -2,147,000,000, so
-	// do not give any candidate such a Priority. If StepDownAfter is set, a lower
-	// Priority is raised to that value.
+	// A process that has stepped down has a priority below -2,147,000,000, which
+	// [Leader.Priority] and groupctl show. A candidate with StepDownAfter therefore
+	// treats a Priority in that range as -2,147,000,000. A candidate without it
+	// keeps such a Priority, and may never be elected while failing candidates take
+	// turns.
 	StepDownAfter int
 }
 

@@ -11,7 +11,8 @@ type Candidate struct {
 	TakesOver bool
 	Payload   []byte
 
-	MayStepDown     bool // a Priority below MinPriority counts as MinPriority
+	MayStepDown bool // a Priority below minPriority counts as minPriority
+
 	steppedDown     bool
 	waitingPriority int32 // replaces Priority while steppedDown is set
 

@@ -6,9 +6,9 @@ import (
 	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
-// MinPriority is the lowest priority that outranks every process that has stepped down. Such a process sends a
+// minPriority is the lowest priority that outranks every process that has stepped down. Such a process sends a
 // priority below it, so that a group leader of any version ranks it correctly.
-const MinPriority = -2_147_000_000
+const minPriority = -2_147_000_000
 
 // StepDown ranks the process last until Campaign, even among those that have stepped down before.
 func (c *Candidate) StepDown() {
@@ -29,7 +29,8 @@ func (c *Candidate) Campaign() {
 // order of the processes that have stepped down matters only for the next term, which takes a rebalance anyway.
 func (c *Candidate) PriorityChanged(sent int32) bool {
 	if c.steppedDown {
-		return sent >= MinPriority
+		sentBeforeSteppingDown := sent >= minPriority
+		return sentBeforeSteppingDown
 	}
 	return sent != c.effectivePriority()
 }
@@ -39,16 +40,16 @@ func (c *Candidate) effectivePriority() int32 {
 	case c.steppedDown:
 		return c.waitingPriority
 	case c.MayStepDown:
-		return max(c.Priority, MinPriority)
+		return max(c.Priority, minPriority)
 	}
 	return c.Priority
 }
 
-// countTerm raises waitingPriority for each term of another process, so that the process that has waited longest
-// is next.
+// countTerm raises waitingPriority with each term, so that the process that stepped down longest ago is next. Its own
+// terms count too, so a leader that has recovered keeps its place if a new candidate displaces it.
 func (c *Candidate) countTerm(b memberbytes.Ballot) {
-	wonByAnother := b.Leader != "" && b.Leader != c.ID
-	if c.steppedDown && wonByAnother && b.Number != c.last.Number {
-		c.waitingPriority = min(c.waitingPriority+1, MinPriority-1)
+	isNewTerm := b.Leader != "" && b.Number != c.last.Number
+	if c.steppedDown && isNewTerm {
+		c.waitingPriority = min(c.waitingPriority+1, minPriority-1)
 	}
 }

@@ -10,16 +10,37 @@ import (
 func TestStepDownRanksLastHoweverLongTheProcessWaits(t *testing.T) {
 	c := Candidate{ID: "a", Standing: true, TakesOver: true, Priority: 7, MayStepDown: true}
 	c.StepDown()
-	for number := range int64(MinPriority - math.MinInt32 + 10) {
+	for number := range int64(minPriority - math.MinInt32 + 10) {
 		c.Adopt(memberbytes.Verdict{Ballot: memberbytes.Ballot{Number: number + 1, Leader: "b"}})
 	}
-	if got := c.Candidacy(); got.Priority != MinPriority-1 || got.TakesOver || !got.Candidate {
-		t.Errorf("got %+v, want a candidate with priority %d that does not take over", got, MinPriority-1)
+	if got := c.Candidacy(); got.Priority != minPriority-1 || got.TakesOver || !got.Candidate {
+		t.Errorf("got %+v, want a candidate with priority %d that does not take over", got, minPriority-1)
+	}
+}
+
+func TestStepDownKeepsADisplacedLeaderFirstInLine(t *testing.T) {
+	recovered, broken := Candidate{ID: "recovered", Standing: true}, Candidate{ID: "broken", Standing: true}
+	var number int64
+	runTerm := func(leader string) {
+		number++
+		for _, c := range []*Candidate{&recovered, &broken} {
+			c.Adopt(memberbytes.Verdict{Ballot: memberbytes.Ballot{Number: number, Leader: leader}})
+			c.Release(number)
+		}
+	}
+	runTerm(recovered.ID)
+	recovered.StepDown()
+	runTerm(broken.ID)
+	broken.StepDown()
+	runTerm(recovered.ID)
+	runTerm("newcomer")
+	if got, other := recovered.Candidacy().Priority, broken.Candidacy().Priority; got <= other {
+		t.Errorf("the displaced leader has priority %d, want more than the %d of the process that failed last", got, other)
 	}
 }
 
 func TestStepDownReservesPrioritiesOnlyIfItIsEnabled(t *testing.T) {
-	for enabled, want := range map[bool]int32{false: math.MinInt32, true: MinPriority} {
+	for enabled, want := range map[bool]int32{false: math.MinInt32, true: minPriority} {
 		c := Candidate{Priority: math.MinInt32, MayStepDown: enabled}
 		if got := c.Candidacy().Priority; got != want || c.PriorityChanged(got) {
 			t.Errorf("enabled %t: got priority %d and a change %t, want %d and none", enabled, got, c.PriorityChanged(got), want)

@@ -26,9 +26,9 @@ func (e *Election) failureLimitLocked(t *leadership.Term) leadership.FailureLimi
 
 // stepDown ends t, and ranks the process last. The group learns of both when t has finished.
 func (e *Election) stepDown(t *leadership.Term, failures int, last error) {
-	cause := fmt.Errorf("%w: it stepped down after consecutive failure %d of Lead (StepDownAfter is %d): %w", ErrResigned, failures, e.cfg.StepDownAfter, last)
+	cause := fmt.Errorf("%w: it stepped down because of StepDownAfter (consecutive failures of Lead: %d): %w", ErrResigned, failures, last)
 	// The default logger omits the Resigned event, which is not a warning.
-	e.cfg.Events.Warn("the leader steps down because Lead keeps failing", slog.Any("err", cause))
+	e.cfg.Events.Warn("the leader steps down because Lead keeps failing", slog.String("member", t.Info().Member), slog.Any("err", cause))
 
 	e.mu.Lock()
 	defer e.mu.Unlock()

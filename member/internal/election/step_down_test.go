@@ -74,6 +74,19 @@ func TestStepDownReachesAHealthyCandidateBelowTwoBrokenOnes(t *testing.T) {
 	}
 }
 
+// A released program may give its last resort the lowest priority, which ties with a leader that has stepped down.
+func TestStepDownReachesTheLowestPriorityOfACandidateWithoutTheOption(t *testing.T) {
+	inGroup(t, func(t *testing.T, g *group) {
+		broken := g.stand("a", failsAfter(10*time.Second))
+		lastResort := g.stand("b", withPriority(math.MinInt32))
+		pass(time.Minute)
+		g.remove(broken) // it rejoins with a priority above that of the leader
+		pass(time.Minute)
+		wantLeader(t, lastResort, broken)
+		lastResort.wantResigned(t)
+	})
+}
+
 func TestStepDownDoesNotApply(t *testing.T) {
 	for name, options := range map[string][]func(*Config){
 		"by default":               {failsAfter(0), stepDownAfter(0)},
@@ -114,7 +127,7 @@ func TestStepDownSaysWhy(t *testing.T) {
 		if !errors.Is(cause, ErrResigned) || !errors.Is(cause, errNoDatabase) {
 			t.Errorf("got the cause %v, want ErrResigned and the last failure", cause)
 		}
-		for _, want := range []string{cause.Error(), "StepDownAfter is 3", `reason="stepping down"`} {
+		for _, want := range []string{cause.Error(), "consecutive failures of Lead: 3", `reason="stepping down"`, `keeps failing" group=e member=a-`} {
 			if !strings.Contains(log.String(), want) {
 				t.Errorf("got the warnings\n%swant %q in them", &log, want)
 			}
@@ -154,6 +167,14 @@ func TestStepDownLastsUntilCampaign(t *testing.T) {
 		fresh := g.stand("c", withPriority(-1))
 		pass(session)
 		wantLeader(t, fresh, former)
+	})
+	run("Campaign protects the term of a recovered leader", func(t *testing.T, g *group, former, successor *candidate) {
+		resign(t, successor)
+		former.Update((*ballot.Candidate).Campaign)
+		fresh := g.stand("c")
+		pass(session)
+		wantLeader(t, former, fresh)
+		former.wantResigned(t, errNoDatabase) // only the first term has ended
 	})
 	run("Resign withdraws it", func(t *testing.T, _ *group, former, successor *candidate) {
 		resign(t, former)
