@@ -23,12 +23,13 @@ const (
 	batchBytes   = 16 << 20
 	pollInterval = 250 * time.Millisecond
 	timeout      = 10 * time.Second // of the claim, and of each batch
-	retryWindow  = 30 * time.Second // a call of Lead that lasts this long also resets Lead's backoff
+	retryWindow  = 30 * time.Second // after a successful batch; long enough to reset the backoff of Lead
+	reducedFor   = time.Minute      // how long smaller batches are used before the full size is tried again
 )
 
 var (
-	errBatchTooLarge = errors.New("the batch is too large for the topic or the timeout")
-	errReplaced      = errors.New("the claim was replaced")
+	errBatchTooLarge = errors.New("the batch is too large")
+	errReplaced      = errors.New("replaced")
 )
 
 // A relay moves the rows of the table outbox to a topic. It needs no lock, because calls of Lead never overlap.
@@ -68,8 +69,10 @@ func (r *relay) lead(ctx context.Context, term member.Term) error {
 		fenced := errors.Is(err, errReplaced) || errors.Is(err, kerr.ProducerFenced) || errors.Is(err, kerr.InvalidProducerEpoch)
 		stuck := time.Since(r.lastRelayed) > retryWindow
 		switch {
+		case err == nil:
+			r.maxBytes = batchBytes
 		case errors.Is(err, errBatchTooLarge):
-			slog.Info("retrying with smaller batches", "bytes", r.maxBytes)
+			slog.Info("retrying with smaller batches", "bytes", r.maxBytes, "err", err)
 		case fenced, stuck, ctx.Err() != nil:
 			return err
 		default:
@@ -80,15 +83,16 @@ func (r *relay) lead(ctx context.Context, term member.Term) error {
 	return nil
 }
 
-// attempt relays with a new producer and a new claim, until the term ends or anything fails.
+// attempt relays with a new producer and a new claim, until anything fails. It returns nil if the term has ended,
+// or if it is time to try full batches again.
 func (r *relay) attempt(ctx context.Context, term member.Term) error {
 	options := slices.Concat(r.client, []kgo.Opt{
 		kgo.TransactionalID(r.job),
 		kgo.WithContext(ctx),
 		kgo.MetadataMinAge(100 * time.Millisecond), // kgo retries a rejected write only after a metadata refresh
 	})
-	if r.hasShrunk() {
-		// kgo splits batches at 1 MB, and rejects larger rows. From now on, only the topic's limit applies.
+	if r.isReduced() {
+		// By default, kgo rejects a row above 1 MB even if the topic would accept it.
 		options = append(options, kgo.ProducerBatchMaxBytes(100<<20))
 	}
 	producer, err := kgo.NewClient(options...)
@@ -103,10 +107,14 @@ func (r *relay) attempt(ctx context.Context, term member.Term) error {
 	}
 	slog.Info("relaying", "claim", claimed, "token", term.FencingToken().Number)
 
+	began := time.Now()
 	for ctx.Err() == nil {
 		more, err := r.relayBatch(ctx, producer, claimed)
 		if err != nil {
 			return err
+		}
+		if r.isReduced() && time.Since(began) > reducedFor {
+			return nil
 		}
 		if !more {
 			sleep(ctx, pollInterval)
@@ -115,7 +123,7 @@ func (r *relay) attempt(ctx context.Context, term member.Term) error {
 	return nil
 }
 
-func (r *relay) hasShrunk() bool { return r.maxBytes < batchBytes }
+func (r *relay) isReduced() bool { return r.maxBytes < batchBytes }
 
 func sleep(ctx context.Context, d time.Duration) {
 	select {
@@ -161,7 +169,7 @@ func (r *relay) relayBatch(ctx context.Context, producer *kgo.Client, claimed in
 		return false, fmt.Errorf("check the claim: %w", err)
 	}
 	if stored != claimed {
-		return false, fmt.Errorf("%w (%d by %d); if this recurs, check that only one group runs job %q", errReplaced, claimed, stored, r.job)
+		return false, fmt.Errorf("claim %d was %w by %d; if this recurs, check that only one group runs job %q", claimed, errReplaced, stored, r.job)
 	}
 
 	rows, _ := r.db.Query(ctx, selectBatch, batchRows, r.maxBytes)
@@ -177,11 +185,11 @@ func (r *relay) relayBatch(ctx context.Context, producer *kgo.Client, claimed in
 	err = r.publish(ctx, producer, claimed, batch)
 	tooLarge := errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge)
 	tooSlow := errors.Is(err, context.DeadlineExceeded) && last.Total > 1<<20
-	mayFitLater := len(batch) > 1 || !r.hasShrunk()
+	mayFitLater := len(batch) > 1 || !r.isReduced() // a single row may have exceeded only the limit of kgo
 	switch {
 	case (tooLarge || tooSlow) && mayFitLater:
 		r.maxBytes = min(r.maxBytes, last.Total) / 2
-		return false, errBatchTooLarge
+		return false, fmt.Errorf("%w: %w", errBatchTooLarge, err)
 	case tooLarge:
 		return false, fmt.Errorf("row %d is too large for topic %q; fix or delete it, or raise max.message.bytes: %w", last.ID, r.topic, err)
 	case err != nil:

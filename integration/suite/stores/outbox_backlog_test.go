@@ -3,6 +3,7 @@ package stores
 import (
 	"crypto/rand"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -48,24 +49,54 @@ func drainBacklog(limit, rows, bytes int) func(*outbox) {
 	return func(o *outbox) {
 		o.limitTopic(limit)
 		o.insert(rows, bytes)
-		log := o.startIdle().output(o.t)
-		if strings.Contains(log, "too large") || strings.Contains(log, "MESSAGE_TOO_LARGE") {
-			o.t.Error("the relay logged a failure because of a batch's size, want none")
+		o.wantNoSizeFailure(o.startIdle())
+	}
+}
+
+// wantNoSizeFailure ignores other failures, such as the timeouts of a broker that has just started.
+func (o *outbox) wantNoSizeFailure(r *relay) {
+	for line := range strings.Lines(r.output(o.t)) {
+		if strings.Contains(line, "TOO_LARGE") && !strings.Contains(line, "smaller batches") {
+			o.t.Errorf("got %q, want no failure because of a batch's size", line)
 		}
 	}
 }
 
+// recoverBatchSize follows a backlog with rows that exceed the reduced size, but fit the topic when compressed.
+func recoverBatchSize(o *outbox) {
+	o.limitTopic(20_000)
+	o.insert(20, 4000)
+	o.startIdle().awaitOutput(o.t, "smaller batches")
+	o.db.exec(`CREATE TABLE batches (size bigint);
+		CREATE FUNCTION measure() RETURNS trigger LANGUAGE plpgsql AS $$
+			BEGIN INSERT INTO batches SELECT count(*) FROM deleted; RETURN NULL; END $$;
+		CREATE TRIGGER measure AFTER DELETE ON outbox REFERENCING OLD TABLE AS deleted EXECUTE FUNCTION measure()`)
+	await(o.t, "ten rows leave in one batch", func() bool {
+		o.db.exec(`WITH new AS (
+				INSERT INTO outbox (key, value) SELECT 'later', repeat('x', 4000)::bytea FROM generate_series(1, 10) RETURNING *
+			) INSERT INTO inserted SELECT * FROM new`)
+		o.drain()
+		return o.db.number(`SELECT max(size) FROM batches`) == 10
+	})
+}
+
 func drainLoneRow(o *outbox) {
 	o.limitTopic(4 << 20)
-	o.startIdle()
+	r := o.startIdle()
 	o.insert(1, 3<<20)
+	o.drain()
+	o.wantNoSizeFailure(r)
 }
 
 func timeOutLargeBatch(o *outbox) {
 	o.insert(400, 4000)
 	write := setTrap(o, moment{name: "the write of the backlog", matches: hasText("backlog")})
-	o.start().awaitOutput(o.t, "smaller batches")
+	r := o.start()
+	r.awaitOutput(o.t, "smaller batches")
 	write.release()
+	if want := regexp.MustCompile("smaller batches.*deadline exceeded"); !want.MatchString(r.output(o.t)) {
+		o.t.Errorf("the log does not say why the batches shrank, want %q", want)
+	}
 }
 
 func nameOversizedRow(o *outbox) {

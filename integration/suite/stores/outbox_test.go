@@ -38,6 +38,7 @@ func TestOutboxExample(t *testing.T) {
 		{"backlog of rows above kgo's limit", false, drainBacklog(4<<20, 5, 3<<20)},
 		{"a lone row above kgo's limit", false, drainLoneRow},
 		{"large batch times out", false, timeOutLargeBatch},
+		{"batches recover their size", false, recoverBatchSize},
 		{"oversized row", true, nameOversizedRow},
 		{"failures between batches", false, failBetweenBatches},
 		{"leader without a database", false, loseOnlyTheDatabase},
