@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"regexp"
 	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -62,19 +63,22 @@ func (s *electionScene) failOver(gap time.Duration) {
 
 // failEverywhere starts candidates whose Lead always fails after some time, and which step down.
 func (s *electionScene) failEverywhere(candidates int, stepDownAfter int64, takes time.Duration) {
-	cfg := member.ElectionConfig{Lead: func(context.Context, member.Term) error {
+	var token, terms atomic.Int64
+	cfg := member.ElectionConfig{Lead: func(_ context.Context, term member.Term) error {
+		current := term.FencingToken().Number
+		if token.Swap(current) != current {
+			terms.Add(1)
+		}
 		time.Sleep(takes)
 		return errors.New("no database")
 	}}
 	stepDownField(&cfg).SetInt(stepDownAfter)
-	var election *member.Election
 	for range candidates {
-		election = s.stand(namedElection, cfg)
+		s.stand(namedElection, cfg)
 	}
-	before, _ := election.Leader()
 	s.t.Cleanup(func() {
-		if after, _ := election.Leader(); after.Fence == before.Fence {
-			s.t.Errorf("the term %s never ended, want its leader to step down", before.Fence)
+		if got := terms.Load(); got < 45 || got > 55 {
+			s.t.Errorf("got %d terms in %s, want about one in 30 s", got, scrapes*scrapeInterval)
 		}
 	})
 }
