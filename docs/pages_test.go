@@ -124,7 +124,7 @@ oldBalancer kgo.GroupBalancer
 	claim          func(context.Context, member.Term) (int64, error)
 	report         func(context.Context, int64) error
 	fenced         func(context.Context, int64, func(context.Context, *sql.Tx) error) error
-	bill           func(context.Context, *sql.Tx, time.Time) error
+	writeReport    func(context.Context, *sql.Tx, time.Time) error
 	runTask        func(context.Context, int32, member.FencingToken)
 
 	// Stand-ins for packages of other modules.

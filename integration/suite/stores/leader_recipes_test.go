@@ -12,7 +12,7 @@ import (
 // createSchedule adds the manual's table, and one with a row for each tick that ran. It has no unique key, which
 // would hide a doubled tick.
 func (s *service) createSchedule() {
-	s.db.exec(manualSample(s.t, "CREATE TABLE schedules") + `CREATE TABLE first_tick AS SELECT due FROM schedules;
+	s.db.exec(manualSample(s.t, "INSERT INTO schedules") + `CREATE TABLE first_tick AS SELECT due FROM schedules;
 		CREATE TABLE ticks (due timestamptz, ran timestamptz DEFAULT now(), process int DEFAULT current_setting('application_name')::int)`)
 }
 
