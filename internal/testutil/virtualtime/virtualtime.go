@@ -43,6 +43,9 @@ func isOwnTest() bool {
 func Test(t *testing.T, f func(t *testing.T)) {
 	t.Helper()
 	Require(t)
+	if err := initGlobalLock(); err != nil {
+		t.Fatalf("preparing franz-go for virtual time: %v", err)
+	}
 	synctest.Test(t, func(t *testing.T) {
 		// This cleanup runs last. The clock stops when the test ends, so goroutines of closed
 		// clients need time to run out their timeouts first.

@@ -1,0 +1,14 @@
+package virtualtime
+
+import "testing"
+
+// Without initGlobalLock, the second bubble crashes the process with franz-go 1.22.5.
+func TestGlobalLockWorksInSeveralBubbles(t *testing.T) {
+	for range 2 {
+		Test(t, func(t *testing.T) {
+			if err := closeDuringOffsetFetch(); err != nil {
+				t.Fatal(err)
+			}
+		})
+	}
+}
