@@ -10,26 +10,27 @@ import (
 
 // The warnings about handlers that may lose or repeat records. Each says what happened to them, and the remedy.
 const (
-	interruptedNilCounted = "a handler returned nil after Interrupted had returned true, so its records count as handled, including any that it skipped; " +
+	interruptedNilCounted = "records may be lost: a handler returned nil after Interrupted had returned true, so its records count as handled, including any that it skipped; " +
 		interruptedNilRemedy
 	interruptedNilIgnored = "a handler returned nil after Interrupted had returned true, so the member did not commit its unmarked records, and redelivers them unless Seek was called; " +
-		interruptedNilRemedy
-	interruptedNilRemedy = "return ErrInterrupted when you stop early; if you finish anyway, use Each without checking Interrupted, or call Progress only for records that succeeded"
+		interruptedNilRemedy + "; if you finish anyway, call Progress for the records that succeeded"
+	interruptedNilRemedy = "to stop early, return ErrInterrupted instead of nil or ctx.Err(), which is usually still nil"
 
 	canceledNilWarning = "a canceled handler returned nil, which commits all its records; if it stopped early, return ctx.Err(), and shut down with RunUntil; " +
 		"to keep finished work, use Each, or call Progress only for records that succeeded"
 	expiredNilWarning = "the lease expired during a handler call that then returned nil, so its unmarked records are redelivered; a longer DrainTimeout does not help: " +
 		"use Each, lower MaxBatch, call Progress only for records that succeeded, or raise the session timeout"
-	lateMarksWarning = "a handler marked records with Progress after it was canceled; they count as handled, so any that failed because of the cancellation are lost; " +
+	lateMarksWarning = "records may be lost: a handler marked records with Progress after it was canceled, and they count as handled even if they failed; " +
 		"use Each and return its errors, or mark only records that succeeded"
 )
 
 // mistakeWarnings limits each warning to once per member.
 type mistakeWarnings struct {
-	interruptedNil sync.Once
-	canceledNil    sync.Once
-	expiredNil     sync.Once
-	lateMarks      sync.Once
+	countedNil  sync.Once
+	ignoredNil  sync.Once // separate, so that it cannot hide a later loss
+	canceledNil sync.Once
+	expiredNil  sync.Once
+	lateMarks   sync.Once
 }
 
 // A doubtfulNil is a nil from the handler, or from the function of Each, that may not mean success.
@@ -68,9 +69,9 @@ func (c *call) warnOfDoubtfulNil(result attemptResult) {
 	counted := accepted > 0 && !c.isRewound() && !c.executor.wasMoved()
 	unmarked := slog.Int("records", len(c.Records)-doubtful.marked)
 	if doubtful.interrupted && counted {
-		c.warn(&once.interruptedNil, interruptedNilCounted, slog.Int("records", accepted))
+		c.warn(&once.countedNil, interruptedNilCounted, slog.Int("records", accepted))
 	} else if doubtful.interrupted {
-		c.warn(&once.interruptedNil, interruptedNilIgnored, unmarked)
+		c.warn(&once.ignoredNil, interruptedNilIgnored, unmarked)
 	}
 	if doubtful.expired {
 		c.warn(&once.expiredNil, expiredNilWarning, unmarked)
@@ -105,9 +106,18 @@ func (c *call) warnOfCanceledNil(result attemptResult) {
 func (c *call) isRewound() bool { return c.IsPreempted() && c.Style.RewindsWhenPreempted() }
 
 func (c *call) warn(once *sync.Once, message string, details ...slog.Attr) {
-	once.Do(func() {
-		id := c.partition.id
-		attrs := []slog.Attr{slog.String("topic", id.Topic), slog.Int("partition", int(id.Partition))}
-		c.run.cfg.Events.Warn(message, append(attrs, details...)...)
-	})
+	once.Do(func() { c.run.cfg.Events.Warn(message, append(c.logAttrs(), details...)...) })
+}
+
+// logAttrs identifies the call's records, so that the user can replay them.
+func (c *call) logAttrs() []slog.Attr {
+	p := c.partition
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	attrs := []slog.Attr{slog.String("topic", p.id.Topic), slog.Int("partition", int(p.id.Partition))}
+	if c.executor.call != c { // its records may be reused
+		return attrs
+	}
+	first, last := c.Records[0], c.Records[len(c.Records)-1]
+	return append(attrs, slog.Int64("firstOffset", first.Offset), slog.Int64("lastOffset", last.Offset))
 }

@@ -143,3 +143,26 @@ func TestMistakeIsNotReportedForACorrectHandler(t *testing.T) {
 		}
 	}
 }
+
+func TestMistakeThatLosesRecordsIsReportedAfterAHarmlessOne(t *testing.T) {
+	inWorld(t, 30, func(t *testing.T, w *world) {
+		var log logBook
+		cfg := configure(member.Config{BatchWait: time.Second})
+		cfg.Logger = log.logger()
+		m := w.Start(cfg, loop(stoppingWith(nil)))
+		time.Sleep(8500 * time.Millisecond)
+		if err := m.Seek("in", 0, 5); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(10 * time.Second)
+		m.PauseAll()
+		w.want(30)
+		if got := log.with("did not commit"); len(got) != 1 {
+			t.Errorf("got the warnings %q for the Seek, want one", got)
+		}
+		const offsets = "firstOffset=5 lastOffset=29"
+		if got := log.with("any that it skipped"); len(got) != 1 || !strings.Contains(got[0], offsets) {
+			t.Errorf("got the warnings %q for the pause, want one with %s", got, offsets)
+		}
+	})
+}
