@@ -3,8 +3,11 @@ package membertest_test
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -106,6 +109,25 @@ func TestCrashOfStatefulMembersSendsNoRequest(t *testing.T) {
 		time.Sleep(time.Minute)
 		if got := requests.Load(); got > 0 || !errors.Is(handler.cause, member.ErrLost) {
 			t.Errorf("got %d requests and the cause %v in Close, want none and ErrLost", got, handler.cause)
+		}
+	})
+}
+
+func TestCrashLogsNothing(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 1)
+		kafka.Produce("t", "0", "1", "2")
+		var log strings.Builder
+		cfg := member.Config{Group: "g", Topics: []string{"t"}}
+		cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		m := kafka.Start(cfg, member.Each(hangAtOffset2))
+		time.Sleep(5 * time.Second)
+		cfg.Logger.Info("the crash")
+		m.Crash()
+		synctest.Wait()
+		before, after, _ := strings.Cut(log.String(), `"the crash"`+"\n")
+		if !strings.Contains(before, "group=g") || after != "" {
+			t.Errorf("got the log %q before the crash and %q after it, want the member to log only before", before, after)
 		}
 	})
 }

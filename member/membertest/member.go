@@ -8,12 +8,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/retry"
@@ -31,6 +31,8 @@ type Member struct {
 	stop  context.CancelFunc // starts the graceful shutdown
 	done  chan struct{}
 	err   error // what RunUntil returned; read after done is closed
+
+	crashed atomic.Bool
 
 	mu     sync.Mutex
 	calls  []Call
@@ -96,6 +98,7 @@ func (k *Kafka) start(cfg member.Config, run func(context.Context, *Member) erro
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.NewTextHandler(k.t.Output(), nil))
 	}
+	cfg.Logger = slog.New(logUntilCrash{cfg.Logger.Handler(), &m.crashed})
 	onEvent := cfg.OnEvent
 	cfg.OnEvent = func(e member.Event) {
 		m.mu.Lock()
@@ -145,23 +148,6 @@ func (m *Member) reportFallbacks() {
 func (m *Member) Stop() error {
 	m.stop()
 	return m.Wait()
-}
-
-// Crash stops the member as if its process had been killed. It sends neither a
-// commit nor a LeaveGroup request, so its partitions and its Lead move only after
-// the session timeout (45 s by default), and uncommitted records are redelivered.
-//
-// A test cannot kill goroutines, so Crash cancels the contexts of the handlers and
-// of Lead, and waits for them to return. Their cleanup code still runs, and a
-// PartitionHandler is closed as after a lost partition. Ignore the error that Stop
-// and Wait return afterwards.
-func (m *Member) Crash() {
-	for _, hook := range kgox.Value[[]kgo.Hook](m.Client(), kgo.WithHooks) {
-		if crasher, ok := hook.(interface{ CrashMember() }); ok {
-			crasher.CrashMember()
-		}
-	}
-	_ = m.Stop()
 }
 
 // Wait blocks until RunUntil returns, for example because a record cannot be
