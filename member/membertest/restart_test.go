@@ -43,6 +43,7 @@ func restartWithBacklog(t *failureRecorder, kafka *membertest.Kafka, config memb
 	}
 	run := func(ctx context.Context, m *member.Member) error { return runService(ctx, m, save) }
 
+	config.MaxBatch = 0 // no limit, because a batch must outlast DrainTimeout
 	first := kafka.StartFunc(config, run)
 	time.Sleep(10500 * time.Millisecond) // in the middle of a record
 	_ = first.Stop()
@@ -62,7 +63,8 @@ func TestRestartSampleFindsLostRecords(t *testing.T) {
 		return func(outer context.Context, m *member.Member, save saveFunc) error {
 			return m.RunUntil(outer, func(ctx context.Context, records []*kgo.Record) error {
 				for i, r := range records {
-					if proceeds, err := step(outer, save(ctx, r)); !proceeds || err != nil {
+					proceeds, err := step(outer, save(ctx, r))
+					if !proceeds || err != nil {
 						return err
 					}
 					member.Progress(ctx, i+1)
@@ -85,7 +87,7 @@ func TestRestartSampleFindsLostRecords(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 				var sample failureRecorder
-				restartWithBacklog(&sample, kafka, member.Config{Group: "g", Topics: []string{"orders"}}, c.service)
+				restartWithBacklog(&sample, kafka, member.Config{Group: "g", Topics: []string{"orders"}, MaxBatch: 10}, c.service)
 				if failed := sample.failure != ""; failed != c.loses {
 					t.Errorf("got the failure %q from the sample, want a failure: %t", sample.failure, c.loses)
 				}
