@@ -10,7 +10,7 @@ import (
 var known = []difference{{
 	sentence: "If `Interrupted` has returned true because of a revocation or a shutdown, the member ignores a nil result, and commits only the records that were marked.",
 	releases: []string{"26b1b8a6"},
-	programs: "style=loop on-interrupt=(context-error|finishes)",
+	programs: "style=loop repeats-interrupted=true",
 	largest:  measurements{duplicates: 4000}, // the interrupted calls can hold all rows
 }}
 

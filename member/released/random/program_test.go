@@ -212,8 +212,15 @@ func drawInterrupted(r *rand.Rand) program {
 	return p
 }
 
+// hidesInterruption reports whether the handler returns nil with unmarked records after Interrupted returned true.
 func (p program) hidesInterruption() bool {
-	return p.onInterrupt == stopsWithNil || p.onInterrupt == finishesAnyway
+	return p.onInterrupt == stopsWithNil || p.repeatsInterruptedWork()
+}
+
+// repeatsInterruptedWork reports whether such a nil can follow writes that the handler has not marked.
+func (p program) repeatsInterruptedWork() bool {
+	returnsNilAnyway := p.onInterrupt == stopsWithNil || p.onInterrupt == finishesAnyway
+	return returnsNilAnyway && !p.marks
 }
 
 func (p program) hidesCancellation() bool { return p.onCancel == returnsNil || p.onCancel == continues }
@@ -229,7 +236,7 @@ func (p program) traits() []string {
 	traits := slices.Concat(
 		trait("style", p.style), trait("by-key", p.byKey), trait("stateful", p.stateful), trait("timeout", p.timeout), trait("joins-error", p.joinsError),
 		trait("batch", p.maxBatch), trait("batch-wait", p.batchWait), trait("tenants", p.tenants), trait("on-cancel", p.onCancel),
-		trait("on-interrupt", p.onInterrupt), trait("marks", p.marks),
+		trait("on-interrupt", p.onInterrupt), trait("marks", p.marks), trait("repeats-interrupted", p.repeatsInterruptedWork()),
 		trait("policy", p.policy), trait("retry-topic", p.retryTopic), trait("attempts", p.attempts), trait("backoff", p.backoff),
 		trait("concurrency", p.concurrency), trait("stall", p.stallTimeout),
 		trait("partitions", p.partitions), trait("live", p.live), trait("change", p.change), trait("latency", p.latency), trait("quota", p.quotaInterval),

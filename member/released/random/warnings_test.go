@@ -5,8 +5,10 @@ import (
 	"testing"
 )
 
+const interruptionWarning = "return ErrInterrupted"
+
 // mistakeWarnings identifies the warnings about handlers that may lose records.
-var mistakeWarnings = []string{"return ErrInterrupted", "after it was canceled", "lease expired during"}
+var mistakeWarnings = []string{interruptionWarning, "after it was canceled", "lease expired during"}
 
 // A logCheck receives the members' log, and fails the run if a correct handler is accused of a mistake.
 type logCheck struct {
@@ -16,7 +18,8 @@ type logCheck struct {
 
 func (c logCheck) Write(line []byte) (int, error) {
 	for _, warning := range mistakeWarnings {
-		if !c.hidesInterruption() && bytes.Contains(line, []byte(warning)) {
+		isDeserved := warning == interruptionWarning && c.hidesInterruption()
+		if !isDeserved && bytes.Contains(line, []byte(warning)) {
 			c.t.Errorf("got the warning %s, want none for this handler", line)
 		}
 	}
