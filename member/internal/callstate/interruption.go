@@ -52,7 +52,8 @@ func (c *Call) ShouldStop(ctx context.Context) bool {
 
 // CheckInterrupted implements member.Interrupted. It remembers why it has returned true.
 func (c *Call) CheckInterrupted(ctx context.Context) bool {
-	if ctx.Err() == nil && !c.ShouldStop(ctx) {
+	stops := c.ShouldStop(ctx) && !c.awaitsCancellation()
+	if !stops && ctx.Err() == nil {
 		return false
 	}
 	isShielded := c.WrapsEach() && !c.Forced.Load() // so only ctx can be the reason
@@ -60,6 +61,12 @@ func (c *Call) CheckInterrupted(ctx context.Context) bool {
 		c.seenInterruption.raise(c.interruption.load())
 	}
 	return true
+}
+
+// awaitsCancellation reports whether the cancellation of Run has yet to reach the call's context. A handler that
+// stopped with ctx.Err() now would return nil, and commit all its records.
+func (c *Call) awaitsCancellation() bool {
+	return c.interruption.load() == ByCanceledRun && c.Lifetime.Err() == nil
 }
 
 // SawInterruption reports whether the member has made member.Interrupted return true.

@@ -169,3 +169,21 @@ func TestAPanicOutsideTheHandlerEndsTheRun(t *testing.T) {
 		}
 	})
 }
+
+// A context cancels its children one at a time, so the run can stop before a call's context is canceled.
+func TestCanceledRunInterruptsNoHandlerBeforeItsContext(t *testing.T) {
+	withConsumer(t, Options{}, func(t *testing.T, f *fixture) {
+		parent, cancelParent := context.WithCancel(t.Context())
+		child, cancelChild := context.WithCancel(t.Context())
+		call := beginNext(f.p, &Run{parent: parent, ctx: child}, f.lease)
+		cancelParent()
+		f.p.interrupt()
+		if call.CheckInterrupted(call) {
+			t.Error("got true from Interrupted, want false: ctx.Err() is still nil, and would commit all records")
+		}
+		cancelChild()
+		if !call.CheckInterrupted(context.WithoutCancel(call)) {
+			t.Error("got false from Interrupted after the cancellation, want true")
+		}
+	})
+}
