@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// The package imports only the standard library, so a copy of it builds quickly in any module.
+// Without the tag, the package imports only the standard library, so a copy of it builds quickly in any module.
 func TestMissingTagSkipsOnlyOwnTests(t *testing.T) {
 	const probe = `package virtualtime
 		import "testing"
