@@ -222,6 +222,7 @@ func (in *Inspector) addLags(ctx context.Context, groups map[string]*Group, ages
 	}
 	ends, problems := in.cluster.LogEnds(readingEnds, found.ByName, all)
 	l.errors = append(l.errors, problems...)
+	l.confirmLosses(readingEnds, found, ends)
 
 	for _, name := range wire.SortedKeys(groups) {
 		l.addLag(groups[name], counts[name], found.ByName, ends)
@@ -233,6 +234,33 @@ func (in *Inspector) addLags(ctx context.Context, groups map[string]*Group, ages
 		l.findTransactGroups(ctx)
 	}
 	return l.errors, l.warnings
+}
+
+// confirmLosses reads the commits of running groups again if they are before the log start offset. That offset
+// was read later, and an application such as Kafka Streams deletes records as soon as it has committed them.
+func (l *lagReader) confirmLosses(ctx context.Context, found rpc.LeaderLookup, ends map[rpc.PartitionID]rpc.LogEnds) {
+	suspects := map[string]*Group{}
+	for name, group := range l.groups {
+		if len(group.Members) > 0 && len(l.commits.beforeStart(name, ends)) > 0 {
+			suspects[name] = group
+		}
+	}
+	if len(suspects) == 0 {
+		return
+	}
+	ctx, cancel := rpc.Step(ctx, rpc.Third)
+	defer cancel()
+	later, _ := l.in.readCommits(ctx, suspects) // on failure, the first commits stand
+	later.nameTopics(found)
+	for name := range suspects {
+		for _, p := range l.commits.beforeStart(name, ends) {
+			committed := later.of(name)[p.Topic][p.Partition]
+			if committed.Err == nil && committed.Offset >= ends[p].Start {
+				committed.Offset = min(committed.Offset, ends[p].End)
+				l.commits.of(name)[p.Topic][p.Partition] = committed
+			}
+		}
+	}
 }
 
 // rows calls each for every partition of a group, in order, with its committed offset. The group has a

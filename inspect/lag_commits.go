@@ -105,6 +105,21 @@ func (c commitsByGroup) of(group string) map[string]map[int32]rpc.CommittedOffse
 	return nil
 }
 
+// beforeStart returns the partitions with known bounds in which a group's commit is before the log start offset.
+func (c commitsByGroup) beforeStart(group string, ends map[rpc.PartitionID]rpc.LogEnds) []rpc.PartitionID {
+	var found []rpc.PartitionID
+	for topic, partitions := range c.of(group) {
+		for number, committed := range partitions {
+			p := rpc.PartitionID{Topic: topic, Partition: number}
+			isKnown := committed.Offset >= 0 && ends[p].End >= 0
+			if isKnown && committed.Offset < ends[p].Start {
+				found = append(found, p)
+			}
+		}
+	}
+	return found
+}
+
 // hasTopic reports whether a group has a committed offset for topic.
 func (c commitsByGroup) hasTopic(group, topic string) bool {
 	for _, committed := range c.of(group)[topic] {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -103,7 +102,7 @@ func find[T any](ctx context.Context, t *Topic, filter *Filter, answer *inspect.
 	for number := range leaders.Leaders {
 		partitions = append(partitions, rpc.PartitionID{Topic: t.name, Partition: int32(number)})
 	}
-	ends, problems := logEnds(ctx, cluster, found.ByName, partitions)
+	ends, problems := cluster.LogEnds(ctx, found.ByName, partitions)
 	answer.Errors = append(answer.Errors, problems...)
 	var since kadm.ListedOffsets
 	if !filter.Since.IsZero() {
@@ -137,20 +136,6 @@ func find[T any](ctx context.Context, t *Topic, filter *Filter, answer *inspect.
 		})
 	}
 	return l, nil
-}
-
-// logEnds is like Cluster.LogEnds, but Stable is below End only if a transaction is open. The two are
-// requested separately, so a concurrent write would otherwise look like a transaction.
-func logEnds(ctx context.Context, cluster *rpc.Cluster, leaders map[string]*rpc.TopicLeaders, partitions []rpc.PartitionID) (map[rpc.PartitionID]rpc.LogEnds, []inspect.Problem) {
-	ends, problems := cluster.LogEnds(ctx, leaders, partitions)
-	unstable := slices.DeleteFunc(slices.Clone(partitions), func(p rpc.PartitionID) bool { return ends[p].Stable < 0 || ends[p].Stable >= ends[p].End })
-	again, _ := cluster.LogEnds(ctx, leaders, unstable) // on failure, the first offsets stand
-	for p, later := range again {
-		first := ends[p]
-		first.Stable = max(first.Stable, later.Stable)
-		ends[p] = first
-	}
-	return ends, problems
 }
 
 // errEnough stops a visit early.

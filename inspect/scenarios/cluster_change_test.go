@@ -226,3 +226,33 @@ func TestClusterChangeDuringPartitions(t *testing.T) {
 		})
 	})
 }
+
+func TestClusterChangeInventsNoLossOrTransaction(t *testing.T) {
+	call := func(ctx context.Context, client *kgo.Client) string {
+		answer, err := inspect.New(client).DescribeGroups(ctx, inspect.GroupDetails{Lag: true}, "g")
+		if err != nil || len(answer.Errors) > 0 {
+			return fmt.Sprint(err, answer.Errors)
+		}
+		p := answer.Data[0].Lag.Partitions[0]
+		if *p.Start > *p.End || *p.Committed > *p.End {
+			return "an offset past the end"
+		}
+		return fmt.Sprintf("lost %d, open %d", p.Lost, *p.End-*p.Stable)
+	}
+	state := func(start, committed, stable, end int64) clusterState {
+		s := groupOnBroker1
+		s.Topics = topicLeaders{"a": {0}}
+		s.Log = &changetest.Log{Start: start, Committed: committed, Stable: stable, End: end}
+		return s
+	}
+	const healthy = "lost 0, open 0"
+	before := state(0, 5, 5, 5)
+	changetest.Run(t, call, clusterChanges{
+		"records are written":          {Before: before, After: state(0, 5, 9, 9), Want: []string{healthy}},
+		"records are consumed":         {Before: before, After: state(0, 9, 9, 9), Want: []string{healthy}},
+		"consumed records are deleted": {Before: before, After: state(9, 9, 9, 9), Want: []string{healthy}},
+		"waiting records are deleted":  {Before: before, After: state(9, 5, 9, 9), Want: []string{"lost 4, open 0", healthy}},
+		"a transaction begins":         {Before: before, After: state(0, 5, 5, 9), Want: []string{"lost 0, open 4", healthy}},
+		"a transaction ends":           {Before: state(0, 5, 5, 9), After: state(0, 5, 10, 10), Want: []string{healthy, "lost 0, open 4"}},
+	})
+}

@@ -25,12 +25,13 @@ const None = -1
 var Groups = []string{"f", "g", "h"}
 
 // A State is a cluster with the brokers 0, 1 and 2. So that a result shows its origin, a broker returns its own
-// ID as every offset.
+// ID as every offset, unless Log is set.
 type State struct {
 	Offsets []int32            // the leaders of __consumer_offsets, nil if it does not exist
 	Modulus int32              // its partition count when the brokers started, 0 if unchanged
 	Topics  map[string][]int32 // the leaders of the other topics
 	TopicID byte               // of all topics; another value means that they were recreated
+	Log     *Log               // of every partition; each group then has a member
 
 	Controller int32
 	Epoch      int32 // of the controller and of every partition leader
@@ -40,6 +41,37 @@ type State struct {
 	Resigned  bool    // the leaders and the controller reject requests, although metadata names them
 	Concealed bool    // metadata omits __consumer_offsets
 	ZooKeeper bool    // there is neither DescribeQuorum nor DescribeTopicPartitions
+}
+
+// A Log has a partition's offsets, and the groups' committed offset there.
+type Log struct{ Start, Committed, Stable, End int64 }
+
+func (s State) logAt(node int32) Log {
+	if s.Log != nil {
+		return *s.Log
+	}
+	id := int64(node)
+	return Log{id, id, id, id}
+}
+
+func (l Log) offset(timestamp int64, isolation int8) int64 {
+	const earliest, readCommitted = -2, 1
+	switch {
+	case timestamp == earliest:
+		return l.Start
+	case isolation == readCommitted:
+		return l.Stable
+	}
+	return l.End
+}
+
+func (s State) describe(node int32, group string) kmsg.DescribeGroupsResponseGroup {
+	described := kmsg.DescribeGroupsResponseGroup{Group: group, State: "Empty", ErrorCode: s.groupCode(node, group)}
+	if s.Log != nil {
+		described.State, described.ProtocolType = "PreparingRebalance", "consumer"
+		described.Members = []kmsg.DescribeGroupsResponseGroupMember{{MemberID: "m"}}
+	}
+	return described
 }
 
 func (s State) respond(node int32, req kmsg.Request) kmsg.Response {
@@ -68,14 +100,14 @@ func (s State) respond(node int32, req kmsg.Request) kmsg.Response {
 		}
 	case *kmsg.DescribeGroupsResponse:
 		for _, group := range req.(*kmsg.DescribeGroupsRequest).Groups {
-			resp.Groups = append(resp.Groups, kmsg.DescribeGroupsResponseGroup{Group: group, State: "Empty", ErrorCode: s.groupCode(node, group)})
+			resp.Groups = append(resp.Groups, s.describe(node, group))
 		}
 	case *kmsg.ConsumerGroupDescribeResponse:
 		for _, group := range req.(*kmsg.ConsumerGroupDescribeRequest).Groups {
 			resp.Groups = append(resp.Groups, kmsg.ConsumerGroupDescribeResponseGroup{Group: group, ErrorCode: kerr.GroupIDNotFound.Code})
 		}
 	case *kmsg.OffsetFetchResponse:
-		commits := []kmsg.OffsetFetchResponseGroupTopic{{Topic: "a", Partitions: []kmsg.OffsetFetchResponseGroupTopicPartition{{Offset: int64(node)}}}}
+		commits := []kmsg.OffsetFetchResponseGroupTopic{{Topic: "a", Partitions: []kmsg.OffsetFetchResponseGroupTopicPartition{{Offset: s.logAt(node).Committed}}}}
 		for _, g := range req.(*kmsg.OffsetFetchRequest).Groups {
 			resp.Groups = append(resp.Groups, kmsg.OffsetFetchResponseGroup{Group: g.Group, Topics: commits, ErrorCode: s.groupCode(node, g.Group)})
 		}
@@ -207,7 +239,7 @@ func (s State) listOffsets(node int32, req *kmsg.ListOffsetsRequest, resp *kmsg.
 		leaders := s.Topics[requested.Topic]
 		topic := kmsg.ListOffsetsResponseTopic{Topic: requested.Topic}
 		for _, p := range requested.Partitions {
-			result := kmsg.ListOffsetsResponseTopicPartition{Partition: p.Partition, Offset: int64(node)}
+			result := kmsg.ListOffsetsResponseTopicPartition{Partition: p.Partition, Offset: s.logAt(node).offset(p.Timestamp, req.IsolationLevel)}
 			switch {
 			case int(p.Partition) >= len(leaders):
 				result.ErrorCode = kerr.UnknownTopicOrPartition.Code

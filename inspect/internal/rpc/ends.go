@@ -41,8 +41,16 @@ func (s PartitionSet) Has(p PartitionID) bool {
 }
 
 // LogEnds are a partition's log start offset, last stable offset and high watermark. Unknown
-// offsets are negative.
+// offsets are negative. Stable is below End only if a transaction is open.
 type LogEnds struct{ Start, Stable, End int64 }
+
+// upToEnd limits the other offsets to End. They can exceed it if they were read later.
+func (e LogEnds) upToEnd() LogEnds {
+	if e.End < 0 {
+		return e
+	}
+	return LogEnds{Start: min(e.Start, e.End), Stable: min(e.Stable, e.End), End: e.End}
+}
 
 // endKind is one of the three offsets in LogEnds.
 type endKind int
@@ -51,7 +59,6 @@ const (
 	endStart endKind = iota
 	endStable
 	EndHigh
-	endKinds // number of kinds
 )
 
 // endsReader reads LogEnds from partition leaders.
@@ -89,6 +96,9 @@ func (cluster *Cluster) LogEnds(ctx context.Context, topics map[string]*TopicLea
 	r.readAgain(ctx, func(error) bool { return false })
 	if r.hasLeaderChange() && xtime.Sleep(ctx, PropagationDelay) {
 		r.readAgain(ctx, isLeaderChange)
+	}
+	for p, ends := range r.ends {
+		r.ends[p] = ends.upToEnd()
 	}
 	return r.ends, r.problems()
 }
@@ -165,21 +175,18 @@ func (r *endsReader) read(ctx context.Context, partitions []PartitionID) {
 		}
 		r.reasons[p] = why
 	}
-	var wg sync.WaitGroup
-	slots := make(chan struct{}, MaxConcurrentBrokers*int(endKinds))
-	for _, leader := range wire.SortedKeys(byLeader) {
-		for kind := range endKinds {
-			slots <- struct{}{}
-			wg.Go(func() {
-				defer func() { <-slots }()
-				r.readFromLeader(ctx, leader, kind, byLeader[leader])
-			})
+	EachNode(wire.SortedKeys(byLeader), func(leader int32) {
+		var wg sync.WaitGroup
+		wg.Go(func() { r.readFromLeader(ctx, leader, endStart, byLeader[leader]) })
+		// In any other order, a write between these two requests would look like an open transaction.
+		if responded := r.readFromLeader(ctx, leader, EndHigh, byLeader[leader]); responded {
+			r.readFromLeader(ctx, leader, endStable, byLeader[leader])
 		}
-	}
-	wg.Wait()
+		wg.Wait()
+	})
 }
 
-func (r *endsReader) readFromLeader(ctx context.Context, leader int32, kind endKind, partitions []PartitionID) {
+func (r *endsReader) readFromLeader(ctx context.Context, leader int32, kind endKind, partitions []PartitionID) (responded bool) {
 	resp, err := throughFailover(ctx, r.cluster, leader, func(ctx context.Context) (*kmsg.ListOffsetsResponse, error) {
 		return One[*kmsg.ListOffsetsResponse](ctx, r.cluster, leader, EndsRequest(kind, partitions))
 	})
@@ -192,7 +199,7 @@ func (r *endsReader) readFromLeader(ctx context.Context, leader int32, kind endK
 		for _, p := range partitions {
 			r.reasons[p] = unknownEnds{err, &leader}
 		}
-		return
+		return false
 	}
 	missing := make(map[PartitionID]bool, len(partitions))
 	for _, p := range partitions {
@@ -219,6 +226,7 @@ func (r *endsReader) readFromLeader(ctx context.Context, leader int32, kind endK
 				ends.Stable = p.Offset
 			case EndHigh:
 				ends.End = p.Offset
+				ends.Stable = -1 // that of an earlier attempt is outdated
 			}
 			r.ends[id] = ends
 		}
@@ -226,6 +234,7 @@ func (r *endsReader) readFromLeader(ctx context.Context, leader int32, kind endK
 	for p := range missing {
 		r.reasons[p] = unknownEnds{err: ErrOmitted}
 	}
+	return true
 }
 
 // EndsRequest builds a ListOffsets request for one kind of offset.
