@@ -110,7 +110,7 @@ var (
 		streams:   "Set a group session timeout longer than a restart of the instance (streams.session.timeout.ms, set with kafka-configs.sh --entity-type groups), or restart it faster.",
 	}
 	adviceRejoinSooner = advice{
-		consumers:  "Make the member rejoin sooner. Process fewer records per poll (max.poll.records, the argument of kgo's PollRecords, member.Config.MaxBatch), or stop in-flight work when partitions are revoked (member.Config.DrainTimeout bounds that). With kgo.BlockRebalanceOnPoll, do not block rebalances for long. The group waits up to the longest rebalance timeout of its members (max.poll.interval.ms, kgo.RebalanceTimeout), so lower that to what processing needs.",
+		consumers:  "Make the member rejoin sooner. Process fewer records per poll (max.poll.records, the argument of kgo's PollRecords, member.Config.MaxBatch), or stop in-flight work when partitions are revoked (member.Config.DrainTimeout bounds that). With kgo.BlockRebalanceOnPoll, do not block rebalances for long. The group waits up to the longest rebalance timeout of its members (max.poll.interval.ms, kgo.RebalanceTimeout), which must exceed the time to process one poll.",
 		candidates: "Check that candidate's logs at that time: its process or its connection was too slow to rejoin.",
 		connect:    "Check that worker's logs at that time. A worker rejoins only after starting and stopping its connectors, so one slow connector delays the whole cluster. The other workers wait up to rebalance.timeout.ms (1 minute by default).",
 		streams:    "Make the instance rejoin sooner: process fewer records per poll (max.poll.records), or shorten slow calls in its processors. The group waits up to max.poll.interval.ms.",
@@ -223,7 +223,7 @@ const (
 
 	adviceFixShared = "Fix the problem that the member reports, such as a database or service that is down. Skipping records does not help."
 
-	adviceFindCrashOnRecord = "Check the members' logs from just before they go away. If that began with a deployment, roll it back. Otherwise one record may be crashing them, or may take longer than max.poll.interval.ms. " + adviceOutlastHandler
+	adviceFindCrashOnRecord = "Check the members' logs from just before they go away. If that began with a deployment, roll it back. Otherwise one record may be crashing them, or may take too long: fix that record or its handling, or raise max.poll.interval.ms above the time that it takes. " + adviceOutlastHandler
 
 	adviceFindCommit = "Check the owner's log: it is stuck before its first commit, or commits are disabled (enable.auto.commit, kgo.DisableAutoCommit). If it stores its offsets elsewhere, Kafka cannot show its progress: exclude the group from the exporter (--exclude)."
 
@@ -251,7 +251,7 @@ const (
 
 	adviceCheckLastOffset = "Check whether the client commits a record's own offset instead of the next one, which leaves a harmless lag of 1. Otherwise check the owner's log (--events) for a failure on that record."
 
-	adviceCheckRewind = "If the rewind was not intended, look for an offset reset or a seek at that time."
+	adviceCheckRewind = "If the rewind was not intended, look for an offset reset, a seek or a recreated topic at that time."
 
 	adviceFixWarmUp = "Fix or stop that member, and pause the deployment. Its log (--events) shows why its open function fails or does not return. The current owners keep consuming in the meantime, but the partitions may move to that member when they stop."
 

@@ -10,10 +10,11 @@ import (
 // finding, so it is never counted twice.
 type finding struct {
 	Verdict
-	late     []delay // for the timeline
-	keepsUp  bool    // for Fine: every partition with figures is current
-	isRemark bool    // it need not affect the group
-	isLocal  bool    // for Stalled: failing commits cannot explain it
+	late        []delay // for the timeline
+	keepsUp     bool    // for Fine: every partition with figures is current
+	isRemark    bool    // it need not affect the group
+	isLocal     bool    // for Stalled: failing commits cannot explain it
+	losesOwners bool    // for Stalled: each new owner goes away too
 }
 
 func newFinding(cause Cause, confidence Sureness, remedy string) *finding {

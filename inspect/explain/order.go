@@ -36,6 +36,29 @@ func sortFindings(all, ongoing []*finding) {
 		}
 		return cmp.Or(cmp.Compare(tierOf(a), tierOf(b)), cmp.Compare(a.Sure.rank(), b.Sure.rank()), cmp.Compare(b.weight(), a.weight()))
 	})
+	putStallBeforeSymptoms(all)
+}
+
+// putStallBeforeSymptoms moves a stall whose owners keep going away ahead of the findings about those
+// members, even if these are more certain.
+func putStallBeforeSymptoms(sorted []*finding) {
+	from := slices.IndexFunc(sorted, func(f *finding) bool { return f.losesOwners })
+	to := slices.IndexFunc(sorted, (*finding).mayFollowFromStall)
+	if to < 0 || from < to {
+		return
+	}
+	stall := sorted[from]
+	copy(sorted[to+1:], sorted[to:from])
+	sorted[to] = stall
+}
+
+// mayFollowFromStall reports whether a record that blocks or crashes each owner can cause a finding.
+func (f *finding) mayFollowFromStall() bool {
+	switch f.Cause {
+	case LeavesRepeatedly, SlowToRejoin, SessionExpired, RollingRestart, Unexplained, FallingBehind:
+		return true
+	}
+	return false
 }
 
 // weight orders findings of the same confidence. Without members or topics, nothing else matters.

@@ -27,6 +27,7 @@ type stallFacts struct {
 	onlyOthersCommit bool
 	onlyLastRecords  bool // every lag is 1
 	hasOwnerLog      bool
+	oneClientFlaps   bool
 }
 
 func stallFactsOf(h *history, backlogs []Observation, worst *Backlog, owners []watch.MemberRef) stallFacts {
@@ -42,6 +43,7 @@ func stallFactsOf(h *history, backlogs []Observation, worst *Backlog, owners []w
 		stoppedTogether:  stoppedTogether(h, backlogs),
 		onlyOthersCommit: othersCommit && !ownersCommit,
 		onlyLastRecords:  !slices.ContainsFunc(backlogs, func(o Observation) bool { return o.Backlog.Lag != 1 }),
+		oneClientFlaps:   oneClientFlaps(h, worst, now),
 		hasOwnerLog:      worst.Owner != nil && len(h.eventsBy[worst.Owner.ID]) > 0,
 	}
 	for _, o := range backlogs {
@@ -57,6 +59,34 @@ func stallFactsOf(h *history, backlogs []Observation, worst *Backlog, owners []w
 }
 
 func (f stallFacts) ownersKeepLeaving() bool { return f.departures >= 2 }
+
+// mayEvictOwners reports whether the stall can be the cause of its owners' departures. A client that commits
+// a record's own offset always has a lag of 1, so that lag needs more evidence.
+func (f stallFacts) mayEvictOwners() bool {
+	switch {
+	case f.oneClientFlaps:
+		return false
+	case f.onlyLastRecords:
+		return f.partitions == 1 && f.departures >= minRepeats
+	}
+	return f.ownersKeepLeaving()
+}
+
+// oneClientFlaps reports whether only one of several clients keeps leaving a backlog, and more often than
+// max.poll.interval.ms could evict it. The stall is then more likely the effect than the cause.
+func oneClientFlaps(h *history, b *Backlog, now time.Time) bool {
+	departures := ownerDepartures(h, b, now)
+	if len(departures) == 0 {
+		return false
+	}
+	last := departures[len(departures)-1]
+	isOther := func(m watch.Member) bool { return m.ClientID != last.member.ClientID || m.Host != last.member.Host }
+	othersLeft := slices.ContainsFunc(departures, func(d *departure) bool { return isOther(d.member) })
+	othersStayed := slices.ContainsFunc(last.rebalance.after.Members, isOther)
+	pollLimit := last.member.RebalanceTimeout.Duration() // 0 if unknown
+	mayBeEvicted := pollLimit > 0 && b.Waited >= pollLimit*time.Duration(len(departures)-1)
+	return othersStayed && !othersLeft && !mayBeEvicted
+}
 
 // sharesCause reports whether several owners stopped together. One owner can stop at a single record.
 func (f stallFacts) sharesCause() bool { return f.stoppedTogether && f.owners > 1 }

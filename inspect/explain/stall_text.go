@@ -47,6 +47,9 @@ func describeStallReason(h *history, verdict *finding, f stallFacts, reason stal
 	case stallLastRecord:
 		verdict.Says += " Only the last record is uncommitted, so it may have been handled."
 		verdict.Do = adviceCheckLastOffset
+		if f.mayEvictOwners() {
+			verdict.Do = adviceFindCrashOnRecord + " " + verdict.Do
+		}
 	case stallCrashLoop:
 		verdict.Do = adviceFindCrashOnRecord
 	case stallNeverCommitted:

@@ -129,7 +129,8 @@ type Diagnosis struct {
 	// partition is unknown, except as described at [Progress.AtLeast]. The evidence of the first verdict
 	// then has any figures that were read.
 	Progress *Progress `json:"progress,omitempty"`
-	// Verdicts are sorted, the most likely first. There is at least one.
+	// Verdicts are sorted, the most likely first. There is at least one. A stalled partition whose owners
+	// keep going away precedes the verdicts about those members.
 	Verdicts []Verdict `json:"verdicts"`
 	// Unknown has one message for each kind of information that the diagnosis lacked, with advice
 	// on how to obtain it.
