@@ -59,7 +59,10 @@ const (
 // reads the lag as [Inspector.DescribeGroups] does with [GroupDetails.Age]. For lagging
 // partitions, it looks up the log end offsets at the times of earlier commits, with up to 34
 // ListOffsets requests per leader. This finds stalled partitions, growing lag, abandoned topics and
-// overloaded members, whatever the commit interval. If Explaining.For is at least 5 seconds, and the
+// overloaded members, whatever the commit interval. Three of these requests also cover the other
+// partitions with uneven traffic, to measure their rates over a longer period.
+//
+// If Explaining.For is at least 5 seconds, and the
 // group is then rebalancing or has not committed a partition with lag, polling lasts about 7 seconds
 // or more, which exceeds the default commit interval of most clients.
 //

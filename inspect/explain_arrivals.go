@@ -25,6 +25,8 @@ const (
 	maxPauseLookups = 12
 	// The step between two lookups is their age divided by fineSteps, or in a pause by coarseSteps.
 	fineSteps, coarseSteps = 8, 2
+	// The rates of uneven traffic without lag are measured from a commit whose age is between these two.
+	minRatePeriod, maxRatePeriod = 30 * time.Second, 5 * time.Minute
 )
 
 // A timeLookup finds the first record of a partition at or after a time.
@@ -99,9 +101,55 @@ func (in *Inspector) firstArrivals(ctx context.Context, after map[rpc.PartitionI
 	return arrived
 }
 
-// lookupTimes returns the times at which the log end offsets of lagging partitions are needed, latest
-// first and by their producers' clocks. The first two are those of samples, which test the timestamps.
+// lookupTimes returns the times at which log end offsets are needed, latest first and by their producers'
+// clocks. The first two are those of samples, which test the timestamps.
 func (f *groupFacts) lookupTimes(group *Group) map[rpc.PartitionID][]time.Time {
+	all := f.trendTimes(group)
+	budget := lookupBudget
+	for _, times := range all {
+		budget -= len(times)
+	}
+	for _, row := range group.Lag.Partitions {
+		p := row.id()
+		if all[p] != nil || row.Unsubscribed {
+			continue
+		}
+		if times := f.rateTimes(p); times != nil && len(times) <= budget {
+			all[p] = times
+			budget -= len(times)
+		}
+	}
+	return all
+}
+
+// rateTimes returns the lookups for the rates of a partition without lag, or nil if the samples suffice.
+// Samples of uneven traffic may show only a burst, or only a pause.
+func (f *groupFacts) rateTimes(p rpc.PartitionID) []time.Time {
+	ends := f.samples.ends(p)
+	if len(ends) == 0 || risesThroughout(ends) {
+		return nil
+	}
+	first, last := ends[0], ends[len(ends)-1]
+	advances := advanceTimes(f.commits.current(p))
+	older, _ := slices.BinarySearchFunc(advances, last.At.Add(-minRatePeriod), time.Time.Compare)
+	if older == len(advances) { // the partition is idle
+		return nil
+	}
+	from := advances[max(older-1, 0)]
+	if !from.Before(first.At) || last.At.Sub(from) > maxRatePeriod {
+		return nil
+	}
+	ahead := f.clocks.producerAhead(p)
+	return []time.Time{last.At.Add(ahead), first.At.Add(ahead), from.Add(ahead)}
+}
+
+// risesThroughout reports whether each offset is higher than the one before.
+func risesThroughout(offsets []explain.TimedOffset) bool {
+	return len(advanceTimes(offsets)) == len(offsets)
+}
+
+// trendTimes returns the lookups for the trends of lagging partitions.
+func (f *groupFacts) trendTimes(group *Group) map[rpc.PartitionID][]time.Time {
 	byOwner := f.advancesByOwner(group)
 	all := map[rpc.PartitionID][]time.Time{}
 	for _, row := range group.Lag.Partitions {
@@ -151,7 +199,7 @@ func duringPauses(times, advances []time.Time) []time.Time {
 	})
 }
 
-// advanceTimes returns when the committed offset changed.
+// advanceTimes returns when an offset changed.
 func advanceTimes(commits []explain.TimedOffset) []time.Time {
 	var times []time.Time
 	for i, c := range commits {
@@ -181,16 +229,17 @@ func spacedTimes(sorted []time.Time, before time.Time, steps time.Duration) []ti
 func (f *groupFacts) earlierEnds(p rpc.PartitionID, sampled []explain.TimedOffset) (ends []explain.TimedOffset, isPlausible bool) {
 	first, last := sampled[0], sampled[len(sampled)-1]
 	ahead := f.clocks.producerAhead(p)
+	commits := f.commits.current(p)
 	for _, lookup := range f.lookups[p] {
 		end := explain.TimedOffset{At: lookup.at.Add(-ahead), Offset: min(lookup.first.offset, last.Offset)}
 		unchangedUntil := lookup.first.at.Add(-ahead)
 		if lookup.first.offset < 0 {
 			end.Offset, unchangedUntil = last.Offset, last.At
 		}
-		if isTooLow(end, f.commits.all[p]) || isTooLow(end, sampled) || isTooHigh(end, sampled) {
+		if isTooLow(end, commits) || isTooLow(end, sampled) || isTooHigh(end, sampled) {
 			return nil, false
 		}
-		if !end.At.Before(first.At) {
+		if !end.At.Before(first.At) || end.At.Before(f.commits.deleted[p]) {
 			continue
 		}
 		end.Offset = min(end.Offset, first.Offset)

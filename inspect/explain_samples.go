@@ -103,7 +103,7 @@ func (s *lagSamples) add(group *Group) {
 	*s = append(*s, sample)
 }
 
-// ends returns a partition's log end offsets.
+// ends returns a partition's log end offsets, since its topic was last recreated.
 func (s lagSamples) ends(p rpc.PartitionID) []explain.TimedOffset {
 	var ends []explain.TimedOffset
 	for _, sample := range s {
@@ -113,7 +113,7 @@ func (s lagSamples) ends(p rpc.PartitionID) []explain.TimedOffset {
 			ends = append(ends, explain.TimedOffset{At: sample.at, Offset: end})
 		}
 	}
-	return ends
+	return sinceStepBack(ends)
 }
 
 // lastHas reports whether the last sample has a partition's offsets.

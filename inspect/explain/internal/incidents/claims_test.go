@@ -31,8 +31,14 @@ func (g *group) falseClaim(answer inspect.Answer[explain.Diagnosis]) string {
 		return "the advice to delete an abandoned topic's offsets"
 	case g.Condition == badRecord && strings.Contains(first.Do, " Skipping records does not help"):
 		return "advice that rules out the bad record"
+	case g.Condition == slowRecord && slices.ContainsFunc(d.Verdicts[1:], isStallWithEvictions):
+		return "a symptom before the stuck partition"
 	}
 	return ""
+}
+
+func isStallWithEvictions(v explain.Verdict) bool {
+	return v.Cause == explain.Stalled && strings.Contains(v.Says, "Its owner went away")
 }
 
 // noticeable is the wait from which even a new fault rules out a certain "fine".
@@ -110,7 +116,7 @@ func (g *group) omission(d explain.Diagnosis, v view) string {
 	bound, isStated := statedBound(d)
 	least, _ := g.lagRange()
 	hasLag := d.Progress != nil || (isStated && bound >= least)
-	hasOwners := !g.Manual && g.Condition != crashLoop
+	hasOwners := !g.Manual && !g.losesOwners()
 	switch {
 	case !hasLag:
 		return "the lag of the committed partitions"

@@ -53,11 +53,11 @@ func (g *group) consume() {
 	var threads []*thread
 	var generation int32
 	for at := time.Duration(0); at < g.end(); at += tick {
-		isRewind := g.Condition == rewound && at == g.Onset
+		kept, isRewind := g.rewindAt(at)
 		for _, c := range cursors {
 			g.receive(c, at)
-			if isRewind {
-				c.position /= 4
+			if isRewind && (c.topic == mainTopic || at == g.Onset) { // a dropped topic with two commits would look abandoned
+				c.position = int64(kept * float64(c.position))
 				g.commit(c, at)
 			}
 		}
@@ -137,8 +137,13 @@ func (t *thread) run(at time.Duration) {
 	if t.Client != java || len(t.queue) == 0 {
 		t.fetch()
 	}
-	for t.hasWork() && t.budget >= 1 {
+	perRecord := time.Duration(float64(tick) / (t.budget + 1))
+	for done := at + perRecord; t.hasWork() && t.budget >= 1; done += perRecord {
+		c := t.queue[0].cursor
 		t.handle(at)
+		if t.CommitsEach {
+			t.commit(c, done)
+		}
 	}
 	if !t.hasWork() {
 		t.budget, t.polled = 0, 0
@@ -184,7 +189,9 @@ func (t *thread) hasWork() bool {
 
 func (t *thread) handle(at time.Duration) {
 	c := t.queue[0].cursor
-	c.position = c.nextRecord(c.position) + 1
+	for last := c.nextRecord(c.position); c.position <= last; c.position++ {
+		c.handled = append(c.handled, at)
+	}
 	t.budget--
 	t.uncommitted++
 	t.polled++
@@ -199,7 +206,7 @@ func (t *thread) commitIfDue(at time.Duration) {
 	if t.CommitCount > 0 {
 		isDue = t.uncommitted >= t.CommitCount
 	}
-	if !isDue {
+	if !isDue || t.CommitsEach {
 		return
 	}
 	t.uncommitted = 0

@@ -12,6 +12,9 @@ import (
 // tick is the resolution of the model.
 const tick = 100 * time.Millisecond
 
+// topicDeleted is when the former topic of [wasRecreated] was deleted.
+const topicDeleted = -5 * time.Second
+
 // A group is the whole course of a scenario, computed in advance.
 type group struct {
 	scenario
@@ -24,6 +27,9 @@ type partition struct {
 	number  int32
 	records []record
 	commits []commit
+	handled []time.Duration // when the group passed each offset, in time order
+	// formerCommits were made in a deleted topic of the same name.
+	formerCommits []commit
 	// caughtUp is the last time before the question at which no record was unhandled, and waited is
 	// the true age of the oldest unhandled record at the question.
 	caughtUp, waited time.Duration
@@ -68,10 +74,24 @@ func (g *group) fill(r *rand.Rand, p *partition) {
 	if g.isQuiet(p) {
 		return
 	}
-	if !g.NewGroup {
+	if g.Past == wasRecreated && p.topic == mainTopic {
+		p.formerCommits = g.formerCommits(r)
+	} else if !g.NewGroup {
 		p.commits = []commit{{at: -forever}}
 	}
 	g.produce(r, p)
+}
+
+// formerCommits returns the last commits in a deleted topic. They may all be below the first commit in the new one.
+func (g *group) formerCommits(r *rand.Rand) []commit {
+	const count = 6
+	step := oneOf[int64](r, 1, 100, 10_000)
+	var commits []commit
+	for i := range int64(count) {
+		at := topicDeleted - time.Duration(count-i)*g.CommitEvery
+		commits = append(commits, commit{at, (i + 1) * step})
+	}
+	return commits
 }
 
 // skips reports whether the consumer starts after the last record that a partition ever gets.
@@ -82,7 +102,7 @@ func (g *group) produce(r *rand.Rand, p *partition) {
 	p.records = slices.Grow(p.records, int(1.1*g.Rate*g.end().Seconds()))
 	untilNext := r.ExpFloat64()
 	for at := time.Duration(0); at < g.end(); at += tick {
-		untilNext -= g.arrivalRate(at) * tick.Seconds()
+		untilNext -= g.arrivalRate(r, at) * tick.Seconds()
 		hasArrivals := untilNext < 0
 		for ; untilNext < 0; untilNext += r.ExpFloat64() {
 			timestamp := at
@@ -114,7 +134,7 @@ func (g *group) hasInvisibleFault() bool { return g.Condition == hangsAtStart &&
 // isCausedBy reports whether a cause names the group's fault.
 func (g *group) isCausedBy(cause explain.Cause) bool {
 	switch {
-	case g.Condition == crashLoop && cause == explain.LeavesRepeatedly:
+	case g.losesOwners() && cause == explain.LeavesRepeatedly:
 		return true
 	case g.Manual && cause == explain.Empty: // a consumer that has stopped leaves no other trace
 		return faults[g.Condition] == explain.Stalled

@@ -39,6 +39,9 @@ func TestExplainOnGeneratedIncidents(t *testing.T) {
 			if claim := g.falseClaim(answer); claim != "" {
 				t.Errorf("seed %d, view %q: got %s, want none: %s", seed, v, claim, describe(g, answer.Data))
 			}
+			if rate := g.falseRate(answer.Data, v); rate != "" {
+				t.Errorf("seed %d, view %q: %s: %s", seed, v, rate, describe(g, answer.Data))
+			}
 			if omission := g.omission(answer.Data, v); omission != "" {
 				t.Errorf("seed %d, view %q: got a diagnosis without %s: %s", seed, v, omission, describe(g, answer.Data))
 			}

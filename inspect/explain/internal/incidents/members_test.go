@@ -48,6 +48,16 @@ func newMembers(r *rand.Rand, s scenario) []*member {
 				last.client = m.client
 			}
 		}
+	case slowRecord: // the oldest member owns partition 0
+		pollLimit := between(r, 10*time.Second, time.Minute)
+		overrun := between(r, time.Second, pollLimit/2)
+		assigned := s.Onset
+		for i := 0; assigned < s.end(); i++ {
+			owner := all[i]
+			owner.leaves = max(assigned, owner.joins) + pollLimit
+			add(owner.leaves+overrun, forever).client = owner.client
+			assigned = owner.leaves
+		}
 	case deployed:
 		step := between(r, 10*time.Second, time.Minute)
 		replacedAfter := oneOf[time.Duration](r, -1, 1) * between(r, time.Second, 8*time.Second)

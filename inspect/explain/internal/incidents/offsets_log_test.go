@@ -26,9 +26,12 @@ func (b *broker) offsetsLog() *partition {
 	log := &partition{topic: offsetsTopic}
 	for _, p := range b.partitions {
 		key := kmsg.OffsetCommitKey{Version: 1, Group: groupName, Topic: p.topic, Partition: p.number}
-		for _, c := range p.commits {
+		for _, c := range slices.Concat(p.formerCommits, p.commits) {
 			value := kmsg.OffsetCommitValue{Version: 3, Offset: c.offset, CommitTimestamp: b.millis(c.at)}
 			log.write(c.at, key.AppendTo(nil), value.AppendTo(nil))
+		}
+		if len(p.formerCommits) > 0 {
+			log.write(topicDeleted, key.AppendTo(nil), nil)
 		}
 	}
 	var previous generation

@@ -27,10 +27,11 @@ const (
 	abandoned condition = "abandoned topic"
 	churning  condition = "churn"
 
-	// These three stop at the first record that partition 0 receives after the onset.
+	// These four stop at the first record that partition 0 receives after the onset.
 	badRecord     condition = "bad record" // its thread stops
 	hungPartition condition = "hung partition"
 	crashLoop     condition = "crash loop"
+	slowRecord    condition = "slow record" // it outlasts max.poll.interval.ms, which evicts each owner
 
 	neverCommits condition = "no commits" // from the start
 	// The consumer starts at the earliest offset of partitions with old records, and hangs on the first.
@@ -42,7 +43,7 @@ var faults = map[condition]explain.Cause{
 	slow: explain.FallingBehind, surge: explain.FallingBehind, stopped: explain.Stalled,
 	abandoned: explain.AbandonedTopic, churning: explain.LeavesRepeatedly,
 	badRecord: explain.Stalled, hungPartition: explain.Stalled, crashLoop: explain.Stalled, neverCommits: explain.Stalled,
-	hangsAtStart: explain.Stalled,
+	hangsAtStart: explain.Stalled, slowRecord: explain.Stalled,
 }
 
 type traffic string
@@ -51,6 +52,18 @@ const (
 	steady traffic = "steady"
 	bursty traffic = "bursty"
 	idle   traffic = "idle"
+	// The records of a batch arrive at once, every scenario.BurstEvery or at random times with that mean.
+	batches       traffic = "batches"
+	randomBatches traffic = "random batches"
+)
+
+// A past is an event before the onset that is still in the group's commit history.
+type past string
+
+const (
+	uneventful   past = "uneventful"
+	wasReset     past = "offset reset"
+	wasRecreated past = "recreated topic" // just before time 0
 )
 
 type timestamps string
@@ -64,6 +77,7 @@ const (
 // A scenario has the parameters of one group. Times count from the group's creation.
 type scenario struct {
 	Condition           condition
+	Past                past
 	Onset, Asked, For   time.Duration
 	Members, Partitions int
 	OneMember           bool // only the first member slows down or stops
@@ -79,6 +93,7 @@ type scenario struct {
 
 	CommitEvery      time.Duration
 	CommitCount      int64         // if set, a thread commits after this many records, on average every CommitEvery
+	CommitsEach      bool          // a thread commits after each record
 	CommitsUnchanged bool          // as the Java client does
 	Speed, SlowSpeed float64       // relative to the mean traffic
 	Delay            time.Duration // also the length of an outage
@@ -100,7 +115,7 @@ type scenario struct {
 func newScenario(r *rand.Rand) scenario {
 	s := scenario{
 		Condition: oneOf(r, keepsUp, keepsUp, delayed, recovered, rewound, deployed, autoscaled, scheduled, backlogged,
-			slow, slow, surge, stopped, stopped, abandoned, churning, badRecord, hungPartition, crashLoop, neverCommits, hangsAtStart),
+			slow, slow, surge, stopped, stopped, abandoned, churning, badRecord, hungPartition, crashLoop, slowRecord, neverCommits, hangsAtStart),
 		For:              oneOf(r, defaultFor, defaultFor, defaultFor, defaultFor, 30*time.Second),
 		Members:          1 + r.IntN(3),
 		OneMember:        r.IntN(2) == 0,
@@ -124,7 +139,7 @@ func newScenario(r *rand.Rand) scenario {
 	if r.IntN(6) == 0 {
 		s.Timestamps = oneOf(r, skewed, skewed, shuffled)
 	}
-	needsLoad := s.Condition == slow || s.Condition == surge || s.Condition == delayed
+	needsLoad := s.Condition == slow || s.Condition == surge || s.Condition == delayed || s.Condition == slowRecord
 	if s.Traffic == idle && needsLoad {
 		s.Traffic = steady
 	}
@@ -136,8 +151,49 @@ func newScenario(r *rand.Rand) scenario {
 	s.Overload = newOverload(r, s.For)
 	s.chooseClient(r)
 	s.chooseQuiet(r)
+	s.chooseUnevenness(r)
+	s.choosePast(r)
 	return s
 }
+
+func (s *scenario) chooseUnevenness(r *rand.Rand) {
+	if s.Traffic != idle && r.IntN(4) == 0 {
+		s.Traffic = oneOf(r, batches, randomBatches)
+		s.BurstEvery = between(r, 2*time.Second, 30*time.Second)
+	}
+	if r.IntN(4) == 0 {
+		s.CommitsEach = true
+		s.CommitEvery, s.CommitCount = tick, 0
+		s.Rate = min(s.Rate, 4) // keeps the offsets log small
+		s.PollSize = min(s.PollSize, s.recordsIn(30*time.Second))
+		s.Asked = min(s.Asked, s.Onset+8*time.Minute)
+	}
+	// A barely sufficient consumer really falls behind when random batches come in a row.
+	isFast := s.Traffic == randomBatches || (s.CommitsEach && r.IntN(4) > 0)
+	if isFast && s.Condition != surge {
+		s.Speed *= 50
+	}
+}
+
+func (s *scenario) choosePast(r *rand.Rand) {
+	s.Past = oneOf(r, uneventful, uneventful, uneventful, uneventful, wasReset, wasRecreated)
+	if s.NewGroup {
+		s.Past = uneventful
+	}
+}
+
+// rewindAt returns the share of its position that the group keeps in an offset reset at a time, if there is one.
+func (s *scenario) rewindAt(at time.Duration) (kept float64, isRewind bool) {
+	switch {
+	case s.Condition == rewound && at == s.Onset:
+		return 0.25, true
+	case s.Past == wasReset && at == (s.Onset/3).Round(tick):
+		return 0.8, true
+	}
+	return 1, false
+}
+
+func (s *scenario) losesOwners() bool { return s.Condition == crashLoop || s.Condition == slowRecord }
 
 func (s *scenario) chooseClient(r *rand.Rand) {
 	s.Client = oneOf(r, concurrent, librdkafka, java)
@@ -212,7 +268,7 @@ func (s *scenario) commitGap() time.Duration {
 
 // isStuckAt reports whether no member can handle a record.
 func (s *scenario) isStuckAt(partition int32, r record) bool {
-	hasBadRecord := s.Condition == badRecord || s.Condition == hungPartition || s.Condition == crashLoop
+	hasBadRecord := s.Condition == badRecord || s.Condition == hungPartition || s.losesOwners()
 	return hasBadRecord && partition == 0 && r.arrived >= s.Onset
 }
 
@@ -220,15 +276,17 @@ func (s *scenario) isStuckAt(partition int32, r record) bool {
 func (s *scenario) end() time.Duration { return s.Asked + s.For + 20*time.Second }
 
 // arrivalRate returns the records per second that a partition receives at a time.
-func (s *scenario) arrivalRate(at time.Duration) float64 {
+func (s *scenario) arrivalRate(r *rand.Rand, at time.Duration) float64 {
 	rate := s.Rate
 	if s.Condition == surge && at >= s.Onset {
 		rate *= s.Speed / max(s.SlowSpeed, 0.3)
 	}
 	switch {
-	case s.Traffic != bursty:
+	case s.Traffic == steady, s.Traffic == idle:
 		return rate
-	case at%s.BurstEvery < s.Burst:
+	case s.Traffic == batches && at%s.BurstEvery == 0, s.Traffic == randomBatches && r.Int64N(int64(s.BurstEvery/tick)) == 0:
+		return rate * float64(s.BurstEvery/tick)
+	case s.Traffic == bursty && at%s.BurstEvery < s.Burst:
 		return rate * float64(s.BurstEvery) / float64(s.Burst)
 	}
 	return 0

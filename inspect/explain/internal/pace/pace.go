@@ -73,6 +73,15 @@ type Rewind struct {
 	From, To int64
 }
 
+// rewind returns the last rewind, or nil. A step back from past the log end is none: the topic was recreated.
+func (p Partition) rewind() *Rewind {
+	_, rewind := p.Commits.advances()
+	if rewind != nil && len(p.Ends) > 0 && rewind.From > p.Ends.last().Offset {
+		return nil
+	}
+	return rewind
+}
+
 // explains reports whether the group still repeats records, or has not made up for the time that took.
 func (r *Rewind) explains(committed int64, since trend) bool {
 	if committed < r.From {
@@ -84,20 +93,17 @@ func (r *Rewind) explains(committed int64, since trend) bool {
 
 // Measure returns the state of a partition.
 func Measure(p Partition) Result {
-	advances, rewind := p.Commits.advances()
+	advances, _ := p.Commits.advances()
 	r := Result{Arriving: p.Ends.rate()}
 	t := p.trendOf(advances)
-	if rewind != nil && rewind.explains(p.Committed, t) {
+	if rewind := p.rewind(); rewind != nil && rewind.explains(p.Committed, t) {
 		r.Rewind = rewind
 	}
 	if p.Unsubscribed || p.Waited >= p.StallAfter {
 		r.State, r.Handled = p.stoppedState(), new(0.0)
 		return r
 	}
-	if len(t) >= 2 {
-		recent := t.recent()
-		r.Arriving, r.Handled = new(recent.arriving()), new(recent.handled())
-	}
+	r.Arriving, r.Handled = p.rates(t)
 	growth, grows := t.growth()
 	if !grows && len(p.EarlierEnds) == 0 {
 		growth, grows = p.estimatedGrowth(advances)
@@ -105,7 +111,9 @@ func Measure(p Partition) Result {
 	switch {
 	case grows:
 		r.State, r.Growth = Behind, growth
-		r.Arriving, r.Handled = &growth.arriving, &growth.handled
+		if growth.Span >= commitJitter { // a shorter growth may lie within one burst
+			r.Arriving, r.Handled = &growth.arriving, &growth.handled
+		}
 	case p.isLate():
 		r.Arriving, r.Handled = p.Ends.rate(), nil // the rates up to the last commit are outdated
 	case p.hasOnlyNewRecords():

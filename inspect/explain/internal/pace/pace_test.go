@@ -218,3 +218,11 @@ func TestTurnsEndWhenTheOwnerHangs(t *testing.T) {
 		t.Errorf("after %v without any progress: got %s, want %s", hung.Waited, got.State, Stalled)
 	}
 }
+
+func TestMeasureSeesNoRewindInARecreatedTopic(t *testing.T) {
+	p := observe(5, linear(100), linear(50))
+	p.Commits = slices.Insert(p.Commits, 0, Point{at(-10), 1_000_000})
+	if got := Measure(p); got.State != Behind || got.Rewind != nil {
+		t.Errorf("got %s and the rewind %+v, want %s and none", got.State, got.Rewind, Behind)
+	}
+}

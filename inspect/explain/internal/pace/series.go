@@ -64,7 +64,7 @@ func (s Series) interpolate(at time.Time) (offset int64, isKnown bool) {
 
 // rate returns the offsets gained per second, or nil if the series spans less than a second.
 func (s Series) rate() *float64 {
-	if len(s) == 0 || s.last().At.Sub(s[0].At) < time.Second {
+	if len(s) == 0 || s.last().At.Sub(s[0].At) < minRateSpan {
 		return nil
 	}
 	return new(perSecond(s.last().Offset-s[0].Offset, s.last().At.Sub(s[0].At)))

@@ -17,6 +17,8 @@ const (
 	minCommits = 3
 	// rateWindow is the shortest period for a recent rate, if the history allows.
 	rateWindow = 30 * time.Second
+	// minRateSpan is the shortest period for any rate.
+	minRateSpan = time.Second
 	// inFlight is how many seconds' records a consumer that has caught up may leave uncommitted.
 	inFlight = 2 * time.Second
 )

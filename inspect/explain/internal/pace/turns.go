@@ -67,7 +67,7 @@ func advancesOnTime(partitions []Partition, gap time.Duration) bool {
 
 // isReplaying reports whether a partition repeats records after a rewind.
 func (p Partition) isReplaying() bool {
-	_, rewind := p.Commits.advances()
+	rewind := p.rewind()
 	return rewind != nil && p.Committed < rewind.From
 }
 

@@ -1,0 +1,63 @@
+package pace
+
+import (
+	"testing"
+	"time"
+)
+
+// inBursts returns a partition that gets 20 records every five seconds. Each is committed within milliseconds.
+func inBursts() Partition {
+	p := Partition{StallAfter: time.Minute}
+	for s := int64(1); s <= 600; s++ {
+		if s >= 595 {
+			p.Ends = append(p.Ends, Point{at(s), p.Committed})
+		}
+		for i := time.Duration(1); i <= 20 && s%5 == 2; i++ {
+			p.Committed++
+			p.Commits = append(p.Commits, Point{at(s).Add(2 * i * time.Millisecond), p.Committed})
+		}
+	}
+	return p
+}
+
+func TestRatesIncludeThePausesBetweenBursts(t *testing.T) {
+	for name, change := range map[string]func(*Partition){
+		"one burst is polled":         func(*Partition) {},
+		"earlier commits are unknown": func(p *Partition) { p.Commits = p.Commits.from(at(595)) },
+		"only a pause is polled": func(p *Partition) {
+			p.Ends = p.Ends.from(at(598))
+			p.EarlierEnds = Series{p.Commits.from(at(565))[19]}
+		},
+	} {
+		p := inBursts()
+		change(&p)
+		r := Measure(p)
+		for _, rate := range []*float64{r.Arriving, r.Handled} {
+			if rate == nil {
+				t.Errorf("%s: got no rate, want about 4/s", name)
+			} else if *rate < 3.5 || *rate > 4.5 {
+				t.Errorf("%s: got %.1f/s, want about 4/s", name, *rate)
+			}
+		}
+	}
+}
+
+func TestRatesOfEvenTrafficNeedOnlyAShortPoll(t *testing.T) {
+	p := observe(1, linear(100), linear(50))
+	p.EarlierEnds = nil
+	p.Ends = p.Ends.from(at(599))
+	p.Commits = p.Commits.from(at(599))
+	if r := Measure(p); r.Handled == nil || *r.Handled != 50 || *r.Arriving != 100 {
+		t.Errorf("got %+v, want 100/s arriving and 50/s handled", r)
+	}
+}
+
+func TestRatesShowThatABurstIsNotHandledYet(t *testing.T) {
+	burst := func(s int64) int64 { return 1000 * (s / 597) }
+	p := observe(5, burst, func(s int64) int64 { return 50 * (s / 600) })
+	p.EarlierEnds = nil
+	p.Commits = p.Commits.from(at(600))
+	if r := Measure(p); r.Handled == nil || *r.Handled != 10 || *r.Arriving != 200 {
+		t.Errorf("got %+v, want 200/s arriving and 10/s handled", r)
+	}
+}
