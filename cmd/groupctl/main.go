@@ -11,7 +11,7 @@
 //	2  invalid usage; nothing was sent
 //	3  nothing that was requested exists
 //	4  a group exceeds --max-lag or --max-age
-//	5  partial result, or an unhealthy cluster
+//	5  a result with errors: data is missing, or a check of the cluster failed
 //
 // It supports plaintext, TLS and SASL (PLAIN, SCRAM, OAUTHBEARER and AWS_MSK_IAM), configured by
 // flags or by the client properties file of Kafka's tools.

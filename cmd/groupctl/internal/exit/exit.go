@@ -10,7 +10,7 @@ const (
 	Usage         = 2 // invalid command line; nothing was sent
 	NotFound      = 3 // nothing that was requested exists
 	LimitExceeded = 4 // a group exceeds --max-lag or --max-age
-	Partial       = 5 // partial result, or an unhealthy cluster
+	Partial       = 5 // a result with errors: data is missing, or a check of the cluster failed
 )
 
 // UsageError is an invalid command line or setting. It results in the exit code [Usage].

@@ -39,7 +39,7 @@ func diagnosisText(t *output.Table, d explain.Diagnosis) {
 		for _, e := range v.Evidence {
 			t.Paragraph(fmt.Sprintf("   %s  ", output.Clock(e.At, "")), "              ", short(e.Text))
 		}
-		t.Paragraph("   → ", "     ", short(v.Do))
+		t.Paragraph("   → ", "     ", short(adviceOnce(v.Do, d.Verdicts[:i])))
 	}
 	if len(d.Unknown) > 0 {
 		t.Gap()
@@ -47,6 +47,41 @@ func diagnosisText(t *output.Table, d explain.Diagnosis) {
 			t.Paragraph("not seen: ", "          ", short(u))
 		}
 	}
+}
+
+// shortAdvice is the length up to which repeating a passage is clearer than referring to it.
+const shortAdvice = 80
+
+// adviceOnce replaces the passages of advice that earlier verdicts have with references to those verdicts.
+func adviceOnce(advice string, earlier []explain.Verdict) string {
+	if same := slices.IndexFunc(earlier, func(v explain.Verdict) bool { return v.Do == advice }); same >= 0 {
+		return fmt.Sprintf("See the advice of verdict %d.", same+1)
+	}
+	var text strings.Builder
+	for sentences := strings.SplitAfter(advice, ". "); len(sentences) > 0; {
+		count, verdict := sharedPassage(sentences, earlier)
+		if count == 0 {
+			text.WriteString(sentences[0])
+			sentences = sentences[1:]
+			continue
+		}
+		fmt.Fprintf(&text, "See also the advice of verdict %d. ", verdict+1)
+		sentences = sentences[count:]
+	}
+	return strings.TrimSpace(text.String())
+}
+
+// sharedPassage returns how many of the first sentences are in the advice of a verdict, and that verdict's index.
+// The count is 0 if the passage is short.
+func sharedPassage(sentences []string, verdicts []explain.Verdict) (count, index int) {
+	for count = len(sentences); count > 0; count-- {
+		passage := strings.TrimSpace(strings.Join(sentences[:count], ""))
+		index = slices.IndexFunc(verdicts, func(v explain.Verdict) bool { return strings.Contains(v.Do, passage) })
+		if index >= 0 && len(passage) > shortAdvice {
+			return count, index
+		}
+	}
+	return 0, 0
 }
 
 // logResource is how messages name the resource of the ACLs for a group's history.

@@ -91,3 +91,30 @@ func TestDiagnosisShortensStreamsClientIDs(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+func TestDiagnosisTextPrintsSharedAdviceOnce(t *testing.T) {
+	d := explain.Diagnosis{Verdicts: []explain.Verdict{{Do: "Fix it."}, {Do: "Read the logs."}, {Do: "Read the logs."}, {Do: "Read the logs."}}}
+	var out bytes.Buffer
+	if err := output.WriteTable(&out, false, func(t *output.Table) { diagnosisText(t, d) }); err != nil {
+		t.Fatal(err)
+	}
+	for text, want := range map[string]int{"Fix it.": 1, "Read the logs.": 1, "See the advice of verdict 2.": 2} {
+		if got := strings.Count(out.String(), text); got != want {
+			t.Errorf("got %q %d times, want %d:\n%s", text, got, want, &out)
+		}
+	}
+}
+
+func TestAdviceOnceKeepsWhatDiffers(t *testing.T) {
+	const shared = "Check that member's logs from just before it leaves. It may exceed max.poll.interval.ms."
+	earlier := []explain.Verdict{{Do: "Roll it back."}, {Do: shared + " Use static membership."}}
+	for advice, want := range map[string]string{
+		shared + " Observe it.":     "See also the advice of verdict 2. Observe it.",
+		"Observe it. " + shared:     "Observe it. See also the advice of verdict 2.",
+		"Observe it. Roll it back.": "Observe it. Roll it back.",
+	} {
+		if got := adviceOnce(advice, earlier); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

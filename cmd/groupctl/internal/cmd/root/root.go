@@ -30,6 +30,7 @@ func NewCommand(s *session.Session) *cobra.Command {
 	root := cmdline.NewParent("groupctl", "Inspect the leaders, elections and consumer groups of a Kafka cluster")
 	root.Long = `groupctl inspects the leaders, elections and consumer groups of a Kafka cluster. Start with:
 
+  groupctl -b HOST:PORT cluster brokers       are all brokers up?
   groupctl -b HOST:PORT group list --lag      which groups are behind, empty or rebalancing?
   groupctl -b HOST:PORT group explain GROUP   why?
 
@@ -58,7 +59,8 @@ Exit codes:
   2  invalid usage
   3  nothing that was requested exists
   4  a group exceeds --max-lag or --max-age
-  5  partial result, or an unhealthy cluster
+  5  a result with errors: data is missing, or a check of the cluster failed, as when a
+     broker does not respond. Listing a fenced broker or an offline partition is not an error.
 
 Connections are plaintext unless you pass --tls. Use --sasl to authenticate, or --config to
 reuse the properties file that Kafka's tools take as --command-config. Passwords come from
