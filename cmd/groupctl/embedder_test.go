@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -13,6 +14,9 @@ import (
 // A program that imports the library neither compiles nor downloads the modules that only groupctl
 // needs. It reads only their go.mod files.
 func TestImportersDoNotDependOnGroupctlModules(t *testing.T) {
+	if _, err := exec.LookPath("go"); err != nil {
+		t.Skip("a test binary that was built elsewhere cannot run the go command:", err)
+	}
 	needed := []string{
 		"github.com/groupkit/groupkit", "github.com/klauspost/compress", "github.com/pierrec/lz4/v4",
 		"github.com/twmb/franz-go", "github.com/twmb/franz-go/pkg/kmsg",
@@ -26,7 +30,7 @@ func TestImportersDoNotDependOnGroupctlModules(t *testing.T) {
 		t.Fatal(err)
 	}
 	folder := files(t, map[string]string{
-		"go.mod": "module example.org/program\n\ngo 1.26.0\n\nrequire github.com/groupkit/groupkit v0.0.0\n\nreplace github.com/groupkit/groupkit => " + checkout + "\n",
+		"go.mod": "module example.org/program\n\ngo 1.26.0\n\nrequire github.com/groupkit/groupkit v0.0.0\n\nreplace github.com/groupkit/groupkit => " + strconv.Quote(checkout) + "\n",
 		"go.sum": string(sums),
 		"main.go": "package main\n\nimport (\n\t_ \"github.com/groupkit/groupkit/assign\"\n\t_ \"github.com/groupkit/groupkit/inspect\"\n" +
 			"\t_ \"github.com/groupkit/groupkit/member\"\n)\n\nfunc main() {}\n",
@@ -36,11 +40,12 @@ func TestImportersDoNotDependOnGroupctlModules(t *testing.T) {
 		t.Fatal(err)
 	}
 	// The program's module cache starts empty, and uses the local cache as its proxy.
+	cachePath := filepath.ToSlash(strings.TrimSpace(string(cache)))
 	downloads := t.TempDir()
 	list := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{.Path}}{{end}}", ".")
 	list.Dir = folder
 	list.Env = append(os.Environ(), "GOFLAGS=-mod=mod -modcacherw", "GOWORK=off", "GOSUMDB=off", "GOMODCACHE="+downloads,
-		"GOPROXY=file://"+filepath.ToSlash(strings.TrimSpace(string(cache)))+"/cache/download")
+		"GOPROXY=file:///"+strings.TrimPrefix(cachePath, "/")+"/cache/download")
 	var complaints strings.Builder
 	list.Stderr = &complaints
 	out, err := list.Output()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -107,7 +108,8 @@ func TestExplainWritesHTML(t *testing.T) {
 	if info, err := os.Lstat(at("link.html")); err != nil || info.Mode().Type() != os.ModeSymlink {
 		t.Errorf("got %v and error %v, want the symbolic link to remain", info, err)
 	}
-	if info, err := os.Stat(at("old.html")); err != nil || info.Mode() != 0o600 {
+	hasModes := runtime.GOOS != "windows"
+	if info, err := os.Stat(at("old.html")); err != nil || (hasModes && info.Mode() != 0o600) {
 		t.Errorf("got %v and error %v, want mode 0600", info, err)
 	}
 	if left, err := os.ReadDir(folder); err != nil || len(left) != 4 {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
+	"github.com/groupkit/groupkit/internal/shell"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member"
 )
@@ -45,7 +46,7 @@ func TestResetLive(t *testing.T) {
 		}{
 			{"running --to 2", exit.Partial, "5          2   3      0", "to reset running groupkit members, add --live"},
 			{"running --to 2 --live", exit.OK, "5          2   3      0", "nothing was changed; add --execute"},
-			{"running --to 2 --live --execute --save " + file, exit.OK, "5          2   3      0        yes", "group reset running --undo " + file + " --live\n"},
+			{"running --to 2 --live --execute --save " + file, exit.OK, "5          2   3      0        yes", "group reset running --undo " + shell.Join(file) + " --live\n"},
 			{"workers --to end --topic orders --live", exit.Partial, "orders", "do not support pausing"},
 			{"workers --to end --topic orders --live --execute", exit.Failure, "", "do not support pausing"},
 		} {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
+	"github.com/groupkit/groupkit/internal/shell"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
@@ -98,7 +99,7 @@ func TestResetPreviewExecuteAndUndo(t *testing.T) {
 			{"old --to 2d --execute=no", exit.OK, "2          0   2      0", "nothing was changed"},
 			{"old --to 1999-12-31", exit.OK, "2          0   2      0", "has no time zone, and is read as 1999-12-31T00:00:00Z"},
 			{"old --by -1", exit.OK, "orders  0          0      5    2          1   1      0", "nothing was changed"},
-			{"old --to end --execute --save " + file, exit.OK, "5   0      3        yes", "groupctl -b " + fake.address() + " group reset old --undo " + file + "\n"},
+			{"old --to end --execute --save " + file, exit.OK, "5   0      3        yes", "groupctl -b " + fake.address() + " group reset old --undo " + shell.Join(file) + "\n"},
 			{"old --to start --execute --save " + file, exit.Failure, "", "choose a new file with --save; nothing was changed"},
 			{"old --undo " + file + " --execute --save " + file + "2", exit.OK, "5          2   3      0        yes", `reset the group "old" in 1 of 1 partitions, requested by`},
 			{"old --undo " + file + " --topic orders:0", exit.OK, "2          2   0      0", "nothing was changed"},

@@ -70,7 +70,7 @@ func TestOAuthBearerAuthentication(t *testing.T) {
 		"slip":    start + module + ";\nsasl.oauthbearer.token.endpoint.url=" + endpoint.URL + " \\\nclientSecret=hunter2\nsasl.oauthbearer.client.credentials.client.id=ops\nsasl.oauthbearer.client.credentials.client.secret=x",
 		"azure":   strings.Replace(start, "org.apache.kafka.common.security.oauthbearer.OAuthBearer", "com.example.Azure", 1) + module + ";\n",
 	})
-	ofFile := files(t, map[string]string{"conf": start + module + ";\nsasl.oauthbearer.jwks.endpoint.url=https://issuer/keys\nsasl.oauthbearer.token.endpoint.url=file://" + folder + "/token"})
+	ofFile := files(t, map[string]string{"conf": start + module + ";\nsasl.oauthbearer.jwks.endpoint.url=https://issuer/keys\nsasl.oauthbearer.token.endpoint.url=file:///" + strings.TrimPrefix(folder, "/") + "/token"})
 	for _, test := range []struct {
 		args     string
 		code     int

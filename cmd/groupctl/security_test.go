@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -25,7 +26,7 @@ func files(t *testing.T, contents map[string]string) string {
 			t.Fatal(err)
 		}
 	}
-	return folder
+	return filepath.ToSlash(folder) // a backslash would be an escape in a properties file
 }
 
 // inFolder splits args, and replaces each "@" with the directory.
@@ -72,7 +73,7 @@ func TestPasswordAuthentication(t *testing.T) {
 			"--sasl scram-sha-512 --user l --password-file @wrong":         {exit.Failure, password, "check the user, password"},
 			"--sasl scram-sha-512 --user nobody --password-file @password": {exit.Failure, "", "check the user, password"},
 			"": {exit.Failure, "", "whether"},
-			"--sasl scram-sha-512 --user l --password-file @nothing": {exit.Usage, "", "no such file"},
+			"--sasl scram-sha-512 --user l --password-file @nothing": {exit.Usage, "", syscall.ENOENT.Error()},
 			"--sasl scram-sha-512":                           {exit.Usage, password, "--user"},
 			"--sasl scram-sha-512 --user q":                  {exit.Usage, "", passwordVariable},
 			"--sasl gssapi --user q":                         {exit.Usage, password, `"GSSAPI" is not supported`},
@@ -81,7 +82,7 @@ func TestPasswordAuthentication(t *testing.T) {
 			"--tls --tls-ca @password":                       {exit.Usage, "", "has no PEM certificate"},
 			"--tls --tls-cert @password":                     {exit.Usage, "", "must be used together"},
 			"--tls --tls-cert @password --tls-key @password": {exit.Usage, "", "invalid client certificate or key"},
-			"--config @nothing":                              {exit.Usage, "", "no such file"},
+			"--config @nothing":                              {exit.Usage, "", syscall.ENOENT.Error()},
 			"--config @password":                             {exit.Usage, "", ""},
 			"--config @scram --user q":                       {exit.Usage, "", passwordVariable},
 		} {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -216,9 +217,10 @@ func TestReadOnlyInAProfile(t *testing.T) {
 func TestProfilePathsExpandTheHomeDirectory(t *testing.T) {
 	home := files(t, map[string]string{"profiles": "[prod]\nconfig = ~/missing.properties"})
 	t.Setenv("HOME", home)
+	t.Setenv("USERPROFILE", home) // Windows
 	getenv := func(name string) string { return map[string]string{profilesVariable: home + "/profiles"}[name] }
 	result := runIn(t, session.Environment{Getenv: getenv}, "--profile", "prod", "topic", "leaders")
-	if want := home + "/missing.properties"; !strings.Contains(result.stderr, want) {
+	if want := home + "/missing.properties"; !strings.Contains(filepath.ToSlash(result.stderr), want) {
 		t.Errorf("got %+v, want an error about %s", result, want)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/act"
 	"github.com/groupkit/groupkit/inspect/predict"
+	"github.com/groupkit/groupkit/internal/shell"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
@@ -219,7 +220,7 @@ func TestSuggestedCommandsAreQuoted(t *testing.T) {
 		fake, client := newGroup(t)
 		join(t, fake, "orders", kgo.InstanceID("web 1; date"))
 		_, err := act.New(client).DeleteGroup(t.Context(), "workers")
-		if command := "group remove-member workers --instance 'web 1; date'"; err == nil || !strings.HasSuffix(err.Error(), command) {
+		if command := "group remove-member workers --instance " + shell.Join("web 1; date"); err == nil || !strings.HasSuffix(err.Error(), command) {
 			t.Errorf("got error %v, want it to end with %q", err, command)
 		}
 	})

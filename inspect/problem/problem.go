@@ -9,7 +9,6 @@ import (
 	"io"
 	"net"
 	"strings"
-	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -274,7 +273,7 @@ func UnreachableCluster(client *kgo.Client, err error) Problem {
 		p.Message = fmt.Sprintf("the broker at %s has a certificate that this client does not trust; check the client's trusted CAs, and that the certificate is valid for this address (%v)", where, err)
 	case isTLSAlert(err):
 		p.Message = fmt.Sprintf("the broker at %s rejected the TLS handshake; check the client certificate (%v)", where, err)
-	case isFirstRead, errors.Is(err, syscall.ECONNRESET):
+	case isFirstRead, kgox.IsReset(err):
 		p.Message = fmt.Sprintf("the broker at %s closed the connection immediately; check whether its listener requires TLS or SASL (%s; %v)", where, describeSecurity(client), why)
 	case errors.Is(err, io.EOF) && usesSASL(client):
 		p.Message = fmt.Sprintf("the broker at %s closed the connection during authentication; check the user, password and SASL mechanism (%v)", where, err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"runtime"
 	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -72,12 +73,22 @@ func IsTimeout(err error) bool {
 	return errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)
 }
 
+// IsReset reports whether the peer reset a connection.
+func IsReset(err error) bool { return isResetOn(runtime.GOOS, err) }
+
+func isResetOn(goos string, err error) bool {
+	// Winsock has its own error numbers. It reports an abort if the reset followed a write.
+	const wsaeConnAborted, wsaeConnReset syscall.Errno = 10053, 10054
+	isWinsockReset := errors.Is(err, wsaeConnReset) || errors.Is(err, wsaeConnAborted)
+	return errors.Is(err, syscall.ECONNRESET) || (goos == "windows" && isWinsockReset)
+}
+
 // explainEarlyClose names connection limits if err ended a connection on which the broker had sent nothing.
 func (c *Connections) explainEarlyClose(err error) error {
 	switch {
 	case errors.Is(err, errPeerClosed):
 		return &refusalError{limitAdvice, err}
-	case !errors.Is(err, syscall.ECONNRESET):
+	case !IsReset(err):
 		return err
 	case c.responded.Load():
 		return &refusalError{limitAdvice, err}

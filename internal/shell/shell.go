@@ -3,13 +3,20 @@ package shell
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 )
 
-// Join returns the words as a single command line, quoted for bash and zsh where necessary.
-func Join(words ...string) string {
+// Join returns the words as a single command line, quoted for this system's shells where necessary.
+func Join(words ...string) string { return joinFor(runtime.GOOS, words...) }
+
+func joinFor(goos string, words ...string) string {
+	quote := quoteUnix
+	if goos == "windows" {
+		quote = quoteWindows
+	}
 	quoted := make([]string, len(words))
 	for i, word := range words {
 		quoted[i] = quote(word)
@@ -25,14 +32,20 @@ func OfGroup(command, group string, flags ...string) string {
 	return Join(append([]string{"group", command, group}, flags...)...)
 }
 
-func quote(word string) string {
-	safe := func(r rune) bool {
+// isPlain reports whether a word consists of ASCII letters, digits and the given punctuation.
+func isPlain(word, punctuation string) bool {
+	return word != "" && !strings.ContainsFunc(word, func(r rune) bool {
 		isAlphanumeric := r < utf8.RuneSelf && (unicode.IsLetter(r) || unicode.IsDigit(r))
-		return isAlphanumeric || strings.ContainsRune("-_./:,@%+=", r)
-	}
-	shown := func(r rune) bool { return unicode.IsPrint(r) && r != unicode.ReplacementChar }
+		return !isAlphanumeric && !strings.ContainsRune(punctuation, r)
+	})
+}
+
+func shown(r rune) bool { return unicode.IsPrint(r) && r != unicode.ReplacementChar }
+
+// quoteUnix quotes a word for bash and zsh.
+func quoteUnix(word string) string {
 	switch {
-	case word != "" && strings.IndexFunc(word, func(r rune) bool { return !safe(r) }) < 0:
+	case isPlain(word, "-_./:,@%+="):
 		return word
 	case strings.IndexFunc(word, func(r rune) bool { return !shown(r) }) < 0:
 		return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
@@ -53,4 +66,29 @@ func quote(word string) string {
 		word = word[size:]
 	}
 	return "$'" + b.String() + "'"
+}
+
+// quoteWindows uses double quotes, which both cmd.exe and PowerShell accept. The two have no escapes in
+// common, so it uses those of PowerShell, which would otherwise run a command inside the word.
+func quoteWindows(word string) string {
+	if isPlain(word, "-_./:+=") {
+		return word
+	}
+	var b strings.Builder
+	for i, r := range word {
+		startsVariable := r == '$' && i+1 < len(word) && word[i+1] != '\\' // unlike in \\host\c$\folder
+		switch {
+		case r == '"':
+			b.WriteString(`""`)
+		case startsVariable, strings.ContainsRune("`“”„", r):
+			b.WriteString("`" + string(r))
+		case shown(r):
+			b.WriteRune(r)
+		default:
+			fmt.Fprintf(&b, "`u{%x}", r)
+		}
+	}
+	// Unless they are doubled, final backslashes escape the closing quote.
+	finalBackslashes := word[len(strings.TrimRight(word, `\`)):]
+	return `"` + b.String() + finalBackslashes + `"`
 }

@@ -18,7 +18,7 @@ func TestJoin(t *testing.T) {
 		"a\n1'\\\x1b[": `$'a\0121\'\\\033['`,
 		"\xff":         `$'\377'`,
 	} {
-		if got := Join("a", word); got != "a "+want {
+		if got := joinFor("linux", "a", word); got != "a "+want {
 			t.Errorf("%q: got %s, want %s", word, got, want)
 		}
 		bash, err := exec.LookPath("bash")
@@ -31,9 +31,28 @@ func TestJoin(t *testing.T) {
 	}
 }
 
+func TestJoinOnWindows(t *testing.T) {
+	for word, want := range map[string]string{
+		"orders-1.eu":         "orders-1.eu",
+		"":                    `""`,
+		`.\undo.json`:         `".\undo.json"`,
+		`C:\Program Files\`:   `"C:\Program Files\\"`,
+		`\\host\c$\undo.json`: `"\\host\c$\undo.json"`,
+		"a:9092,b:9092":       `"a:9092,b:9092"`,
+		"it's R&D":            `"it's R&D"`,
+		`a" & "b`:             `"a"" & ""b"`,
+		"$(date) `x”":         "\"`$(date) ``x`”\"",
+		"a\n":                 "\"a`u{a}\"",
+	} {
+		if got := joinFor("windows", word); got != want {
+			t.Errorf("%q: got %s, want %s", word, got, want)
+		}
+	}
+}
+
 func TestOfGroup(t *testing.T) {
 	for group, want := range map[string]string{
-		"my orders": "group reset 'my orders' --to 5",
+		"my orders": "group reset " + Join("my orders") + " --to 5",
 		"-x":        "group reset --to 5 -- -x",
 	} {
 		if got := OfGroup("reset", group, "--to", "5"); got != want {

@@ -2,10 +2,12 @@ package clientfile
 
 import (
 	"maps"
+	"net/url"
 	"os"
 	"path/filepath"
 	"reflect"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -101,7 +103,7 @@ func TestFilesThatCannotBeUsed(t *testing.T) {
 		"security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.jaas.config=x.PlainLoginModule required username=secret;": "no username or no password",
 		"security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.client.callback.handler.class=com.secret.Handler" + login: "names a Java class",
 		"security.protocol=TLS":                                                                   "security.protocol (line 1) must be PLAINTEXT",
-		secured + "ssl.keystore.location=x.jks":                                                   "ssl.keystore.location (line 2) names a file that cannot be read: no such file",
+		secured + "ssl.keystore.location=x.jks":                                                   "ssl.keystore.location (line 2) names a file that cannot be read: " + syscall.ENOENT.Error(),
 		secured + "ssl.truststore.type=PEM\nssl.truststore.location=secret":                       "ssl.truststore.location (line 3) names a file that cannot be read",
 		secured + "ssl.endpoint.identification.algorithm=none":                                    "use https",
 		secured + "ssl.enabled.protocols=TLSv1,SSLv3":                                             "allows neither TLSv1.2 nor TLSv1.3",
@@ -140,6 +142,7 @@ func TestValuesComeFromConfigProviders(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	t.Chdir(folder) // as in Kafka, a reference cannot contain the colon of a Windows drive
 	getenv := func(name string) string { return map[string]string{"PASSWORD": "from the environment"}[name] }
 	file := func(password string) string {
 		return "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nconfig.providers=f, d,e,vault\n" +
@@ -147,7 +150,7 @@ func TestValuesComeFromConfigProviders(t *testing.T) {
 			"config.providers.d.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider\n" +
 			"config.providers.e.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n" +
 			"config.providers.vault.class=com.example.Vault\ngroup.id=${vault:a:b}\n" +
-			"sasl.jaas.config=PlainLoginModule required username=u password=\"" + strings.ReplaceAll(password, "@", folder) + "\";\n"
+			"sasl.jaas.config=PlainLoginModule required username=u password=\"" + strings.ReplaceAll(password, "@", ".") + "\";\n"
 	}
 	for password, want := range map[string]string{
 		"${f:@/secrets.properties:password}": "from a file",
@@ -162,7 +165,7 @@ func TestValuesComeFromConfigProviders(t *testing.T) {
 	}
 	for password, want := range map[string]string{
 		"${f:@/secrets.properties:other}": "a key that is not in the file",
-		"${f:@/missing:password}":         "a file that cannot be read: no such file",
+		"${f:@/missing:password}":         "a file that cannot be read: " + syscall.ENOENT.Error(),
 		"${d:@:../password}":              "a directory, but the last part of the ${…} reference is not a file name",
 		"${e:OTHER}":                      "an environment variable that is not set",
 		"${vault:secret/kafka:password}":  "an unsupported provider in config.providers",
@@ -190,6 +193,32 @@ func TestNonASCIIPasswordsHaveTwoDecodings(t *testing.T) {
 		}
 		if c.AsKafkaReads == nil != (test.kafkaReads == "") || c.AsKafkaReads != nil && c.AsKafkaReads.Password != test.kafkaReads {
 			t.Errorf("%s: AsKafkaReads is %+v, want the password %q, or nil if that is empty", test.name, c.AsKafkaReads, test.kafkaReads)
+		}
+	}
+}
+
+func TestFileURLOnEachPlatform(t *testing.T) {
+	for _, test := range []struct{ goos, address, want string }{
+		{"windows", "file:///C:/my%20token", "C:/my token"},
+		{"windows", "file:/d:/token", "d:/token"},
+		{"windows", "file:///run/token", "/run/token"},
+		{"linux", "file:///C:/token", "/C:/token"},
+	} {
+		address, err := url.Parse(test.address)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := pathOf(test.goos, address); got != test.want {
+			t.Errorf("%s on %s: got %s, want %s", test.address, test.goos, got, test.want)
+		}
+	}
+}
+
+func TestSingleBackslashesInAPathGetAHint(t *testing.T) {
+	for path, want := range map[string]bool{`C:\ops\ca.pem`: true, `C:\\ops\\ca.pem`: false, "C:/ops/ca.pem": false} {
+		_, err := parse([]byte("security.protocol=SSL\nssl.truststore.location="+path), t.TempDir(), noEnvironment)
+		if err == nil || strings.Contains(err.Error(), "backslash") != want {
+			t.Errorf("%s: got %v, want an error with a hint about backslashes: %t", path, err, want)
 		}
 	}
 }

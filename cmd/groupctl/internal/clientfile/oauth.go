@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"net/url"
+	"regexp"
+	"runtime"
 	"strings"
 )
 
@@ -39,7 +41,7 @@ func (c *Config) tokens(r *reader, entry login) error {
 	case err != nil:
 		return fmt.Errorf("%s is not a valid URL", r.where(endpoint))
 	case address.Scheme == "file":
-		c.OAuth.File = address.Path
+		c.OAuth.File = pathOf(runtime.GOOS, address)
 		return nil
 	}
 	c.OAuth.Endpoint = r.get(endpoint)
@@ -59,4 +61,14 @@ func (c *Config) tokens(r *reader, entry login) error {
 	}
 	c.OAuth.CA = append(trusted.authorities, NormalPEM(secured.get("ssl.truststore.certificates"))...)
 	return nil
+}
+
+var startsWithDrive = regexp.MustCompile(`^/[A-Za-z]:`)
+
+// pathOf returns the path that a file URL names on a system.
+func pathOf(goos string, file *url.URL) string {
+	if goos == "windows" && startsWithDrive.MatchString(file.Path) {
+		return file.Path[1:]
+	}
+	return file.Path
 }

@@ -12,6 +12,8 @@ import (
 type property struct {
 	value       string
 	first, last int
+	// hasEscapes means that the file has single backslashes in the value, which the parser has removed.
+	hasEscapes bool
 }
 
 // where names a property in messages, which never show its value.
@@ -23,6 +25,14 @@ func (p property) where(key string) string {
 		return fmt.Sprintf("%s (line %d)", key, p.first)
 	}
 	return fmt.Sprintf("%s (lines %d to %d, joined by a backslash at the end)", key, p.first, p.last)
+}
+
+// pathHint returns the end of an error message about the file that the property names, or "".
+func (p property) pathHint() string {
+	if !p.hasEscapes {
+		return ""
+	}
+	return `; a backslash starts an escape in a properties file, so separate directories with / or \\`
 }
 
 // parseProperties parses text as java.util.Properties.load does: one pair per line, comments after # or !,
@@ -49,6 +59,7 @@ func parseProperties(text string) (map[string]property, error) {
 			continue
 		}
 		key, value := splitPair(line.String())
+		hasEscapes := strings.Contains(strings.ReplaceAll(value, `\\`, ""), `\`)
 		key, err := unescape(key)
 		if err == nil {
 			value, err = unescape(value)
@@ -56,7 +67,7 @@ func parseProperties(text string) (map[string]property, error) {
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", first, err)
 		}
-		values[key] = property{value, first, i + 1}
+		values[key] = property{value, first, i + 1, hasEscapes}
 	}
 	return values, nil
 }

@@ -88,7 +88,7 @@ func (r *reader) store(kind, folder string) (store, error) {
 	}
 	content, err := r.files.ReadBytes(location)
 	if err != nil {
-		return store{}, fmt.Errorf("%s names a file that cannot be read: %w", r.where(key), withoutPath(err))
+		return store{}, fmt.Errorf("%s names a file that cannot be read: %w%s", r.where(key), withoutPath(err), r.properties[key].pathHint())
 	}
 	password := r.get("ssl." + kind + ".password")
 	var s store

@@ -41,16 +41,22 @@ func FromFile(path string) Source {
 // longestLifetime, in seconds, keeps expires_in from overflowing a Duration. Package oauth2 has the same limit.
 const longestLifetime = math.MaxInt32
 
+// shellArgs returns the program and the arguments that run a command in a system's shell.
+func shellArgs(goos, command string) []string {
+	if goos == "windows" {
+		return []string{"cmd", "/C", `"` + command + `"`} // cmd.exe removes the outer quotes, and keeps the others
+	}
+	return []string{"sh", "-c", command}
+}
+
 // FromCommand runs a shell command that prints a token, or a token endpoint's JSON response. The
 // command runs again before the token expires.
 func FromCommand(command string) Source {
 	return cached(func(ctx context.Context) (issued, error) {
-		shell := []string{"sh", "-c"}
-		if runtime.GOOS == "windows" {
-			shell = []string{"cmd", "/C"}
-		}
+		args := shellArgs(runtime.GOOS, command)
 		var out, stderr bytes.Buffer
-		run := exec.CommandContext(ctx, shell[0], append(shell[1:], command)...)
+		run := exec.CommandContext(ctx, args[0], args[1:]...)
+		passVerbatim(run)
 		run.Stdout, run.Stderr = &out, &stderr
 		run.WaitDelay = time.Second // bounds the wait for the shell's child processes
 		if err := run.Run(); err != nil {

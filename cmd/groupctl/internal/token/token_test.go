@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -175,5 +176,31 @@ func TestInvalidEndpointURLsAreRejected(t *testing.T) {
 	}
 	if err := (Client{URL: "https://issuer/token", ID: "a", Secret: "b"}).Check(); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestCommandLineOnEachPlatform(t *testing.T) {
+	const command = `"my tool" --scope "a b"`
+	for goos, want := range map[string][]string{
+		"linux":   {"sh", "-c", command},
+		"windows": {"cmd", "/C", `""my tool" --scope "a b""`},
+	} {
+		if got := shellArgs(goos, command); !slices.Equal(got, want) {
+			t.Errorf("%s: got %q, want %q", goos, got, want)
+		}
+	}
+}
+
+func TestCommandMayContainQuotes(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "my token")
+	if err := os.WriteFile(path, []byte("abc"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	program := "cat"
+	if runtime.GOOS == "windows" {
+		program = "type"
+	}
+	if got, err := FromCommand(program + ` "` + path + `"`)(t.Context()); got != "abc" || err != nil {
+		t.Errorf("got %q and %v, want abc", got, err)
 	}
 }

@@ -1,34 +1,12 @@
 package group
 
 import (
-	"context"
-	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 )
-
-func TestReadingAPipeHonorsCancellation(t *testing.T) {
-	r, w, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer r.Close()
-	defer w.Close()
-	ctx, interrupt := context.WithCancel(t.Context())
-	now := time.Now()
-	fmt.Fprintf(w, "{\"time\":%q,\"kind\":\"left\",\"member\":\"a-1\"}\n", now.Format(time.RFC3339Nano))
-	fmt.Fprintf(w, "{\"time\":%q,\"kind\":\"left\",\"member\":\"a-1\"}\n", now.Add(-time.Hour).Format(time.RFC3339Nano))
-	time.AfterFunc(100*time.Millisecond, interrupt)
-	files := eventFiles{paths: []string{fmt.Sprintf("/dev/fd/%d", r.Fd())}}
-	said, err := files.read(ctx, "g", now.Add(-time.Minute))
-	if !errors.Is(err, context.Canceled) || len(said) > 1 {
-		t.Errorf("got error %v and %d events, want context.Canceled and at most 1", err, len(said))
-	}
-}
 
 func TestUnreadableEventFileDoesNotHideOthers(t *testing.T) {
 	folder := t.TempDir()

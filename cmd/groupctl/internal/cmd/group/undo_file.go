@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"regexp"
+	"runtime"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -32,7 +35,7 @@ func checkNewFile(flag, path string) error {
 // saveOffsets writes the offsets to a new file and returns its path.
 func saveOffsets(path string, before act.SavedOffsets) (string, error) {
 	if path == "" {
-		path = defaultUndoFile(before)
+		path = defaultUndoFile(runtime.GOOS, before)
 	}
 	text, err := json.MarshalIndent(before, "", "  ")
 	if err == nil {
@@ -45,15 +48,30 @@ func saveOffsets(path string, before act.SavedOffsets) (string, error) {
 }
 
 // defaultUndoFile returns GROUP-TIME.json. A long group ID is cut to fit the usual limit of 255 bytes.
-func defaultUndoFile(before act.SavedOffsets) string {
+func defaultUndoFile(goos string, before act.SavedOffsets) string {
+	escape := url.PathEscape
+	if goos == "windows" {
+		escape = escapeForWindows
+	}
 	name := ""
 	for _, r := range before.Group {
 		if len(name) > 200 {
 			break
 		}
-		name += url.PathEscape(string(r))
+		name += escape(string(r))
+	}
+	if goos == "windows" && windowsDevice.MatchString(name) {
+		name = "_" + name
 	}
 	return name + "-" + before.SavedAt.Format("20060102T150405.000Z") + ".json"
+}
+
+// windowsDevice matches the file names that Windows takes for a device, whatever follows the dot.
+var windowsDevice = regexp.MustCompile(`(?i)^(con|prn|aux|nul|com\d|lpt\d)\.`)
+
+// escapeForWindows also escapes the colon, which NTFS reserves. It avoids the percent sign, which cmd.exe expands.
+func escapeForWindows(text string) string {
+	return strings.ReplaceAll(url.QueryEscape(text), "%", "_")
 }
 
 // writeNewFile creates and syncs a file. It fails if the file exists, and leaves no partial file.
