@@ -123,6 +123,25 @@ jobs:
         env:
           GOTOOLCHAIN: local
 
+  platforms:
+    name: Short tests (${{ matrix.runner }})
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [windows-2025, macos-15]
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      # The shared setup action needs apt-get.
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true
+      - run: go test -short -tags synctests -timeout 30m ./...
+
   franz-go:
     name: Newest franz-go and Go
     runs-on: ubuntu-24.04
