@@ -7,6 +7,20 @@
 // The package is read-only. It never creates a topic, moves a leader or changes a group, unless you
 // opt in with [CreateInternalTopics].
 //
+// # Where to start
+//
+// [New] creates an Inspector from your kgo client. Most programs need only a few of its methods:
+//
+//   - [Inspector.Coordinators] finds the broker that coordinates a group.
+//   - [Inspector.Controller] finds the active controller.
+//   - [Inspector.Partitions] returns the leader and the replicas of each partition.
+//   - [Inspector.Brokers] lists the brokers.
+//   - [Inspector.Groups] lists the groups and their states.
+//   - [Inspector.DescribeGroups] returns a group's members and, with [GroupDetails], its leader and lag.
+//   - [Inspector.Explain] diagnoses why a group keeps rebalancing or makes no progress.
+//   - [Inspector.Watch] streams elections and rebalances as they happen.
+//   - [Inspector.Predict] predicts the leaders after a broker fails.
+//
 // # Partial results
 //
 // Methods return an [Answer] and an error. The error is non-nil only if there is no result at all:
