@@ -116,6 +116,16 @@ func (s lagSamples) ends(p rpc.PartitionID) []explain.TimedOffset {
 	return sinceStepBack(ends)
 }
 
+// committedAt returns a partition's committed offset in the sample of a time, or nil if it has none.
+func (s lagSamples) committedAt(p rpc.PartitionID, at time.Time) *int64 {
+	for _, sample := range s {
+		if o, ok := sample.offsets[p]; ok && sample.at.Equal(at) {
+			return wire.Known(o.committed)
+		}
+	}
+	return nil
+}
+
 // lastHas reports whether the last sample has a partition's offsets.
 func (s lagSamples) lastHas(p rpc.PartitionID) bool {
 	if len(s) == 0 {

@@ -45,6 +45,8 @@ type Partition struct {
 	// Commits come from __consumer_offsets, or else from polling. Committed is the current offset.
 	Commits   Series
 	Committed int64
+	// AtFirstPoll is the committed offset at the time of the first of Ends, or nil if it is unknown.
+	AtFirstPoll *int64
 	// Ends are the polled log end offsets. EarlierEnds precede them, and come from timestamps.
 	Ends, EarlierEnds Series
 	// Gap is the usual time between commits, or 0 if it is unknown.

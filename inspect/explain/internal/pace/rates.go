@@ -1,6 +1,9 @@
 package pace
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // similarRates is the factor up to which a part of a period counts as typical of it.
 const similarRates = 1.25
@@ -13,20 +16,20 @@ func (p Partition) rates(t trend) (arriving, handled *float64) {
 	// A single commit may cover any length of time.
 	hasPeriod := len(t) > 1 || (len(t) == 1 && p.hasCaughtUpSince(t[0]))
 	if !hasPeriod {
-		return p.Ends.rate(), p.handledOfBurst()
+		return p.Ends.rate(), p.handledOfBurst(t)
 	}
 	recent := t.recent()
 	whole := p.observedAround(recent)
-	isSpread := recent.isSpreadOver(whole)
 	switch {
 	case recent.span() >= rateWindow:
 		return recent.rates()
 	case whole.span() < minRateSpan:
 		return nil, nil
-	case isSpread && areSimilar(recent.arriving(), whole.arriving()):
+	case recent.isSpreadOver(whole) && areSimilar(recent.arriving(), whole.arriving()):
 		return recent.rates()
-	case isSpread && p.committedAt(whole[0].at) < 0: // whole may lack the records of the first commit
-		return new(whole.arriving()), new(max(recent.handled(), whole.handled()))
+	case whole[0].at.Before(recent[0].at): // the first commit may include records that were handled long before
+		limit := max(recent.handled(), whole.arriving())
+		return new(whole.arriving()), new(min(whole.handled(), limit))
 	}
 	return whole.rates()
 }
@@ -45,13 +48,16 @@ func (t trend) isSpreadOver(whole trend) bool {
 	return similarRates*covered.Seconds() >= whole.span().Seconds()
 }
 
-// handledOfBurst returns the rate at which the group has committed a burst that polls saw arrive, or nil if
-// there is none. Only with even traffic does a lack of old records show that the group is as fast as the producer.
-func (p Partition) handledOfBurst() *float64 {
-	if !p.hasOnlyNewRecords() || !p.Ends.hasBurst() {
+// handledOfBurst returns the rate at which the group committed while polls saw a burst arrive, or nil if there
+// was no burst or the group has an older backlog. Only with even traffic does the lack of such a backlog show
+// that the group is as fast as the producer.
+func (p Partition) handledOfBurst(t trend) *float64 {
+	isCurrent := p.hasOnlyNewRecords() || t.steadyState() == Current
+	if !isCurrent || !p.Ends.hasBurst() {
 		return nil
 	}
-	return Series{p.Ends[0], {p.Ends.last().At, p.Committed}}.rate()
+	polled := trend{p.firstPoll(p.Committed), p.lastPoll()}
+	return new(min(polled.handled(), polled.arriving()))
 }
 
 // hasBurst reports whether the offsets pause for longer than random arrivals at their mean rate would.
@@ -78,14 +84,20 @@ func (p Partition) observedAround(t trend) trend {
 	if len(p.Ends) == 0 {
 		return t
 	}
-	first, last := p.Ends[0], p.Ends.last()
-	now := position{at: last.At, committed: p.Committed, end: last.Offset}
-	if !t[0].at.After(first.At) {
-		return trend{t[0], now}
+	if t[0].at.After(p.Ends[0].At) {
+		return trend{p.firstPoll(t[0].committed), p.lastPoll()}
 	}
-	committed := p.committedAt(first.At)
-	if committed < 0 || committed > t[0].committed { // it is unknown, or was rewound
-		committed = min(t[0].committed, first.Offset)
-	}
-	return trend{{at: first.At, committed: committed, end: first.Offset}, now}
+	return trend{t[0], p.lastPoll()}
+}
+
+// firstPoll returns the position at the first poll. A later commit bounds an offset that is unknown or was rewound.
+func (p Partition) firstPoll(laterCommit int64) position {
+	end := p.Ends[0]
+	committed := *cmp.Or(p.AtFirstPoll, &end.Offset)
+	return position{at: end.At, committed: min(committed, laterCommit), end: end.Offset}
+}
+
+func (p Partition) lastPoll() position {
+	end := p.Ends.last()
+	return position{at: end.At, committed: p.Committed, end: end.Offset}
 }

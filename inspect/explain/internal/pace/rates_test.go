@@ -61,3 +61,13 @@ func TestRatesShowThatABurstIsNotHandledYet(t *testing.T) {
 		t.Errorf("got %+v, want 200/s arriving and 10/s handled", r)
 	}
 }
+
+func TestRatesCountTheCommitOfThePreviousBurst(t *testing.T) {
+	p := Partition{
+		Ends: Series{{at(0), 100}, {at(3), 100}, {at(5), 200}}, Commits: Series{{at(2), 100}},
+		AtFirstPoll: new(int64(0)), Committed: 100, StallAfter: time.Minute,
+	}
+	if r := Measure(p); r.Handled == nil || *r.Handled != 20 {
+		t.Errorf("got %+v, want 20/s handled", r)
+	}
+}
