@@ -60,17 +60,24 @@ func (p Partition) handledOfBurst(t trend) *float64 {
 	return new(min(polled.handled(), polled.arriving()))
 }
 
-// hasBurst reports whether the offsets pause for longer than random arrivals at their mean rate would.
+// hasBurst reports whether the offsets nearly stop for longer than random arrivals at their mean rate would.
 func (s Series) hasBurst() bool {
-	const unlikelyShortfall = 6 // offsets
+	const (
+		pauseShare        = 0.25 // of the mean rate
+		unlikelyShortfall = 6    // offsets
+	)
+	rate := s.rate()
+	if rate == nil {
+		return false
+	}
 	var paused time.Duration
 	for i := 1; i < len(s); i++ {
-		if s[i].Offset == s[i-1].Offset {
-			paused += s[i].At.Sub(s[i-1].At)
+		interval := s[i].At.Sub(s[i-1].At)
+		if perSecond(s[i].Offset-s[i-1].Offset, interval) < *rate*pauseShare {
+			paused += interval
 		}
 	}
-	rate := s.rate()
-	return rate != nil && *rate*paused.Seconds() >= unlikelyShortfall
+	return *rate*paused.Seconds() >= unlikelyShortfall
 }
 
 // hasCaughtUpSince reports whether the group has committed every record that arrived after a position,
