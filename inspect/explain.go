@@ -62,9 +62,9 @@ const (
 // overloaded members, whatever the commit interval. Three of these requests also cover the other
 // partitions with uneven traffic, to measure their rates over a longer period.
 //
-// If Explaining.For is at least 5 seconds, and the
-// group is then rebalancing or has not committed a partition with lag, polling lasts about 7 seconds
-// or more, which exceeds the default commit interval of most clients.
+// If Explaining.For is at least 5 seconds, and the group is then rebalancing or has not committed a
+// partition with lag, polling lasts about 7 seconds or more, which exceeds the default commit interval
+// of most clients.
 //
 // Explain also checks the coordinator as [Inspector.Coordinators] does, and the group's topics as
 // [Inspector.Partitions] does, and contacts their leaders. A fault there is the first verdict, and

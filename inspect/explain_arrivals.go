@@ -304,7 +304,7 @@ func (f *groupFacts) offsetHistories(group *Group) []explain.Observation {
 		history.Committed = *cmp.Or(row.Committed, row.Start, new(int64))
 		if len(history.Ends) > 0 {
 			history.EarlierEnds, _ = f.earlierEnds(p, history.Ends)
-			history.FirstCommitted = f.samples.committedAt(p, history.Ends[0].At)
+			history.CommittedAtFirstPoll = f.samples.committedAt(p, history.Ends[0].At)
 		}
 		all = append(all, explain.Observation{At: f.period.To, Source: explain.SourcePoll, Offsets: history})
 	}

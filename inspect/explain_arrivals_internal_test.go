@@ -16,9 +16,10 @@ func TestTimestampsAreNotJudgedByADeletedTopicsCommits(t *testing.T) {
 		commits []*int64 // one per minute; nil is a tombstone
 		want    bool
 	}{
-		"the offset was deleted": {[]*int64{offset(50), nil, offset(60)}, true},
-		"the offset moved back":  {[]*int64{offset(50), offset(55), offset(5)}, true},
-		"the topic is the same":  {[]*int64{offset(50), offset(55), offset(60)}, false},
+		"the offset was deleted":      {[]*int64{offset(50), nil, offset(60)}, true},
+		"the offset moved back":       {[]*int64{offset(50), offset(55), offset(5)}, true},
+		"commits overtook each other": {[]*int64{offset(50), offset(49), offset(60)}, false},
+		"the topic is the same":       {[]*int64{offset(50), offset(55), offset(60)}, false},
 	} {
 		p := rpc.PartitionID{Topic: "orders"}
 		// According to the timestamps, the log was empty at minute 1.

@@ -241,7 +241,7 @@ func (in *Inspector) addLags(ctx context.Context, groups map[string]*Group, ages
 func (l *lagReader) confirmLosses(ctx context.Context, found rpc.LeaderLookup, ends map[rpc.PartitionID]rpc.LogEnds) {
 	suspects := map[string]*Group{}
 	for name, group := range l.groups {
-		if len(group.Members) > 0 && len(l.commits.beforeStart(name, ends)) > 0 {
+		if slices.ContainsFunc(l.commits.beforeStart(name, ends), group.mayConsume) {
 			suspects[name] = group
 		}
 	}
@@ -256,11 +256,17 @@ func (l *lagReader) confirmLosses(ctx context.Context, found rpc.LeaderLookup, e
 		for _, p := range l.commits.beforeStart(name, ends) {
 			committed := later.of(name)[p.Topic][p.Partition]
 			if committed.Err == nil && committed.Offset >= ends[p].Start {
+				// The row describes the log up to End. A commit past it would look like a recreated topic.
 				committed.Offset = min(committed.Offset, ends[p].End)
 				l.commits.of(name)[p.Topic][p.Partition] = committed
 			}
 		}
 	}
+}
+
+// mayConsume reports whether a member subscribes to a partition's topic, or has an unknown subscription.
+func (g *Group) mayConsume(p rpc.PartitionID) bool {
+	return slices.ContainsFunc(g.Members, func(m Member) bool { return len(m.Topics) == 0 || slices.Contains(m.Topics, p.Topic) })
 }
 
 // rows calls each for every partition of a group, in order, with its committed offset. The group has a

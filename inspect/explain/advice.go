@@ -110,7 +110,7 @@ var (
 		streams:   "Set a group session timeout longer than a restart of the instance (streams.session.timeout.ms, set with kafka-configs.sh --entity-type groups), or restart it faster.",
 	}
 	adviceRejoinSooner = advice{
-		consumers:  "Make the member rejoin sooner. Process fewer records per poll (max.poll.records, the argument of kgo's PollRecords, member.Config.MaxBatch), or stop in-flight work when partitions are revoked (member.Config.DrainTimeout bounds that). With kgo.BlockRebalanceOnPoll, do not block rebalances for long. The group waits up to the longest rebalance timeout of its members (max.poll.interval.ms, kgo.RebalanceTimeout), which must exceed the time to process one poll.",
+		consumers:  "Make the member rejoin sooner. Process fewer records per poll (max.poll.records, the argument of kgo's PollRecords, member.Config.MaxBatch), or stop in-flight work when partitions are revoked (member.Config.DrainTimeout bounds that). With kgo.BlockRebalanceOnPoll, do not block rebalances for long. The group waits up to the longest rebalance timeout of its members (max.poll.interval.ms, kgo.RebalanceTimeout). If one record takes longer, raise that limit or fix the record.",
 		candidates: "Check that candidate's logs at that time: its process or its connection was too slow to rejoin.",
 		connect:    "Check that worker's logs at that time. A worker rejoins only after starting and stopping its connectors, so one slow connector delays the whole cluster. The other workers wait up to rebalance.timeout.ms (1 minute by default).",
 		streams:    "Make the instance rejoin sooner: process fewer records per poll (max.poll.records), or shorten slow calls in its processors. The group waits up to max.poll.interval.ms.",
@@ -222,6 +222,8 @@ const (
 	adviceFixReported = "Fix the problem that the member reports."
 
 	adviceFixShared = "Fix the problem that the member reports, such as a database or service that is down. Skipping records does not help."
+
+	adviceRaisePollLimit = "If one record takes too long, fix it or raise max.poll.interval.ms."
 
 	adviceFindCrashOnRecord = "Check the members' logs from just before they go away. If that began with a deployment, roll it back. Otherwise one record may be crashing them, or may take too long: fix that record or its handling, or raise max.poll.interval.ms above the time that it takes. " + adviceOutlastHandler
 

@@ -72,8 +72,9 @@ func (f stallFacts) mayEvictOwners() bool {
 	return f.ownersKeepLeaving()
 }
 
-// oneClientFlaps reports whether only one of several clients keeps leaving a backlog, and more often than
-// max.poll.interval.ms could evict it. The stall is then more likely the effect than the cause.
+// oneClientFlaps reports whether only one of several clients keeps going away while it owns the partition,
+// and more often than max.poll.interval.ms could evict it.
+// The stall is then more likely the effect than the cause.
 func oneClientFlaps(h *history, b *Backlog, now time.Time) bool {
 	departures := ownerDepartures(h, b, now)
 	if len(departures) == 0 {

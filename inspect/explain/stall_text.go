@@ -44,6 +44,9 @@ func describeStallReason(h *history, verdict *finding, f stallFacts, reason stal
 			verdict.Do = adviceFixReported
 			adviseOnRecord(h, verdict, f.reported, f.reports[0].Said)
 		}
+		if f.mayEvictOwners() {
+			verdict.Do += " " + adviceRaisePollLimit
+		}
 	case stallLastRecord:
 		verdict.Says += " Only the last record is uncommitted, so it may have been handled."
 		verdict.Do = adviceCheckLastOffset

@@ -33,8 +33,8 @@ type OffsetHistory struct {
 	// Quiet qualifies LagUnknown: the partition has no committed offset, and has received no record since it
 	// was first seen with an owner. That is normal for a consumer that starts at the latest offset.
 	Quiet bool
-	// FirstCommitted is the committed offset at the time of the first of Ends, or nil if it is unknown.
-	FirstCommitted *int64
+	// CommittedAtFirstPoll is the committed offset at the time of the first of Ends, or nil if it is unknown.
+	CommittedAtFirstPoll *int64
 }
 
 func (o *OffsetHistory) name() string { return fmt.Sprintf("%s-%d", o.Topic, o.Partition) }
@@ -145,7 +145,7 @@ func partitionsOf(h *history) []*partitionState {
 	for _, o := range h.offsets {
 		offsets := o.Offsets
 		byID[topicpart.Of(offsets.Topic, offsets.Partition)] = &partitionState{isLagUnknown: offsets.LagUnknown, input: pace.Partition{
-			Committed: offsets.Committed, AtFirstPoll: offsets.FirstCommitted, Commits: seriesOf(offsets.Commits),
+			Committed: offsets.Committed, CommittedAtFirstPoll: offsets.CommittedAtFirstPoll, Commits: seriesOf(offsets.Commits),
 			Ends: seriesOf(offsets.Ends), EarlierEnds: seriesOf(offsets.EarlierEnds),
 		}}
 	}

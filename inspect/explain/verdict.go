@@ -130,7 +130,8 @@ type Diagnosis struct {
 	// then has any figures that were read.
 	Progress *Progress `json:"progress,omitempty"`
 	// Verdicts are sorted, the most likely first. There is at least one. A stalled partition whose owners
-	// keep going away precedes the verdicts about those members.
+	// keep going away precedes [LeavesRepeatedly], [SlowToRejoin], [SessionExpired], [RollingRestart],
+	// [FallingBehind] and [Unexplained].
 	Verdicts []Verdict `json:"verdicts"`
 	// Unknown has one message for each kind of information that the diagnosis lacked, with advice
 	// on how to obtain it.

@@ -69,7 +69,7 @@ func quoteUnix(word string) string {
 }
 
 // quoteWindows uses double quotes, which both cmd.exe and PowerShell accept. The two have no escapes in
-// common, so it uses those of PowerShell, which would otherwise run a command inside the word.
+// common, so it escapes for PowerShell, which expands $(...) inside double quotes.
 func quoteWindows(word string) string {
 	if isPlain(word, "-_./:+=") {
 		return word

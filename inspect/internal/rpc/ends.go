@@ -179,7 +179,8 @@ func (r *endsReader) read(ctx context.Context, partitions []PartitionID) {
 		var wg sync.WaitGroup
 		wg.Go(func() { r.readFromLeader(ctx, leader, endStart, byLeader[leader]) })
 		// In any other order, a write between these two requests would look like an open transaction.
-		if responded := r.readFromLeader(ctx, leader, EndHigh, byLeader[leader]); responded {
+		responded := r.readFromLeader(ctx, leader, EndHigh, byLeader[leader])
+		if responded {
 			r.readFromLeader(ctx, leader, endStable, byLeader[leader])
 		}
 		wg.Wait()
@@ -226,7 +227,7 @@ func (r *endsReader) readFromLeader(ctx context.Context, leader int32, kind endK
 				ends.Stable = p.Offset
 			case EndHigh:
 				ends.End = p.Offset
-				ends.Stable = -1 // that of an earlier attempt is outdated
+				ends.Stable = -1 // an earlier attempt may have read it before this end offset
 			}
 			r.ends[id] = ends
 		}

@@ -18,12 +18,12 @@ type rateRange struct{ least, most float64 }
 // falseRate describes a reported rate that is not within a factor of two of the true one, or returns "".
 //
 // A diagnosis does not name the periods of its rates, so each partition may use any recent period that is at
-// least as long as the default polling.
+// least as long as the polling.
 func (g *group) falseRate(d explain.Diagnosis, v view) string {
 	if d.Progress == nil {
 		return ""
 	}
-	shortest := defaultFor
+	shortest := g.For
 	if v == timeouts { // there may be only two samples
 		shortest = time.Second
 	}

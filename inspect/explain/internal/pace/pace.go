@@ -45,8 +45,8 @@ type Partition struct {
 	// Commits come from __consumer_offsets, or else from polling. Committed is the current offset.
 	Commits   Series
 	Committed int64
-	// AtFirstPoll is the committed offset at the time of the first of Ends, or nil if it is unknown.
-	AtFirstPoll *int64
+	// CommittedAtFirstPoll is the committed offset at the time of the first of Ends, or nil if it is unknown.
+	CommittedAtFirstPoll *int64
 	// Ends are the polled log end offsets. EarlierEnds precede them, and come from timestamps.
 	Ends, EarlierEnds Series
 	// Gap is the usual time between commits, or 0 if it is unknown.
@@ -75,7 +75,8 @@ type Rewind struct {
 	From, To int64
 }
 
-// rewind returns the last rewind, or nil. A step back from past the log end is none: the topic was recreated.
+// rewind returns the last rewind, or nil. If the earlier commit is past the log end, the topic was
+// recreated, so there was no rewind.
 func (p Partition) rewind() *Rewind {
 	_, rewind := p.Commits.advances()
 	if rewind != nil && len(p.Ends) > 0 && rewind.From > p.Ends.last().Offset {

@@ -1,9 +1,6 @@
 package pace
 
-import (
-	"cmp"
-	"time"
-)
+import "time"
 
 // similarRates is the factor up to which a part of a period counts as typical of it.
 const similarRates = 1.25
@@ -18,10 +15,14 @@ func (p Partition) rates(t trend) (arriving, handled *float64) {
 	if !hasPeriod {
 		return p.Ends.rate(), p.handledOfBurst(t)
 	}
-	recent := t.recent()
+	window := rateWindow
+	if len(p.Ends) > 0 {
+		window = max(window, p.Ends.last().At.Sub(p.Ends[0].At))
+	}
+	recent := t.covering(window)
 	whole := p.observedAround(recent)
 	switch {
-	case recent.span() >= rateWindow:
+	case recent.span() >= window:
 		return recent.rates()
 	case whole.span() < minRateSpan:
 		return nil, nil
@@ -48,20 +49,21 @@ func (t trend) isSpreadOver(whole trend) bool {
 	return similarRates*covered.Seconds() >= whole.span().Seconds()
 }
 
-// handledOfBurst returns the rate at which the group committed while polls saw a burst arrive, or nil if there
-// was no burst or the group has an older backlog. Only with even traffic does the lack of such a backlog show
-// that the group is as fast as the producer.
+// handledOfBurst returns the rate at which the group committed while polls saw a single burst arrive. It is
+// nil for other traffic, or if the group has an older backlog. A current group is otherwise assumed to handle
+// records as fast as they arrive, but the rate of one burst may be far more than it can handle.
 func (p Partition) handledOfBurst(t trend) *float64 {
 	isCurrent := p.hasOnlyNewRecords() || t.steadyState() == Current
-	if !isCurrent || !p.Ends.hasBurst() {
+	if !isCurrent || !p.Ends.hasOneBurst() {
 		return nil
 	}
 	polled := trend{p.firstPoll(p.Committed), p.lastPoll()}
 	return new(min(polled.handled(), polled.arriving()))
 }
 
-// hasBurst reports whether the offsets nearly stop for longer than random arrivals at their mean rate would.
-func (s Series) hasBurst() bool {
+// hasOneBurst reports whether the offsets rise in one stretch, and otherwise nearly stop for longer than random
+// arrivals at their mean rate would.
+func (s Series) hasOneBurst() bool {
 	const (
 		pauseShare        = 0.25 // of the mean rate
 		unlikelyShortfall = 6    // offsets
@@ -71,19 +73,26 @@ func (s Series) hasBurst() bool {
 		return false
 	}
 	var paused time.Duration
+	bursts, wasPaused := 0, true
 	for i := 1; i < len(s); i++ {
 		interval := s[i].At.Sub(s[i-1].At)
-		if perSecond(s[i].Offset-s[i-1].Offset, interval) < *rate*pauseShare {
+		isPaused := perSecond(s[i].Offset-s[i-1].Offset, interval) < *rate*pauseShare
+		if isPaused {
 			paused += interval
+		} else if wasPaused {
+			bursts++
 		}
+		wasPaused = isPaused
 	}
-	return *rate*paused.Seconds() >= unlikelyShortfall
+	return bursts == 1 && *rate*paused.Seconds() >= unlikelyShortfall
 }
 
 // hasCaughtUpSince reports whether the group has committed every record that arrived after a position,
 // and there were such records.
 func (p Partition) hasCaughtUpSince(from position) bool {
-	return len(p.Ends) > 0 && p.Committed > from.committed && p.Committed >= p.Ends.last().Offset-1 // one offset may be a marker
+	hasAdvanced := p.Committed > from.committed
+	isAtEnd := len(p.Ends) > 0 && p.Committed >= p.Ends.last().Offset-1 // one offset may be a marker
+	return hasAdvanced && isAtEnd
 }
 
 // observedAround extends t to the first and the last poll.
@@ -100,7 +109,10 @@ func (p Partition) observedAround(t trend) trend {
 // firstPoll returns the position at the first poll. A later commit bounds an offset that is unknown or was rewound.
 func (p Partition) firstPoll(laterCommit int64) position {
 	end := p.Ends[0]
-	committed := *cmp.Or(p.AtFirstPoll, &end.Offset)
+	committed := end.Offset
+	if p.CommittedAtFirstPoll != nil {
+		committed = *p.CommittedAtFirstPoll
+	}
 	return position{at: end.At, committed: min(committed, laterCommit), end: end.Offset}
 }
 

@@ -65,9 +65,32 @@ func TestRatesShowThatABurstIsNotHandledYet(t *testing.T) {
 func TestRatesCountTheCommitOfThePreviousBurst(t *testing.T) {
 	p := Partition{
 		Ends: Series{{at(0), 100}, {at(3), 100}, {at(5), 200}}, Commits: Series{{at(2), 100}},
-		AtFirstPoll: new(int64(0)), Committed: 100, StallAfter: time.Minute,
+		CommittedAtFirstPoll: new(int64(0)), Committed: 100, StallAfter: time.Minute,
 	}
 	if r := Measure(p); r.Handled == nil || *r.Handled != 20 {
 		t.Errorf("got %+v, want 20/s handled", r)
+	}
+}
+
+func TestRatesTreatFrequentBatchesAsEvenTraffic(t *testing.T) {
+	p := Partition{StallAfter: time.Minute}
+	for s := range int64(8) {
+		p.Ends = append(p.Ends, Point{at(s), 200 * (s / 2)})
+	}
+	if r := Measure(p); r.State != Current || r.Handled != nil {
+		t.Errorf("before the next commit: got %+v, want %s without a handled rate of its own", r, Current)
+	}
+}
+
+func TestRatesCoverALongPoll(t *testing.T) {
+	bursts := func(rate int64) curve {
+		return func(s int64) int64 { return s/60*6000 + min(s%60*rate, 6000) }
+	}
+	p := observe(1, bursts(6000), bursts(150))
+	p.Waited = 0 // the last burst has just arrived
+	all := p.allEnds()
+	p.EarlierEnds, p.Ends = all[:420], all[420:]
+	if r := Measure(p); *r.Arriving != 100 || *r.Handled != 100 {
+		t.Errorf("got %.0f/s arriving and %.0f/s handled, want 100/s each", *r.Arriving, *r.Handled)
 	}
 }

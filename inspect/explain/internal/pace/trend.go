@@ -45,9 +45,12 @@ func (t trend) handled() float64    { return perSecond(t.last().committed-t[0].c
 func (t trend) arrivalsIn(d time.Duration) int64 { return max(int64(t.arriving()*d.Seconds()), 1) }
 
 // recent returns the shortest end of t that shows a rate.
-func (t trend) recent() trend {
+func (t trend) recent() trend { return t.covering(rateWindow) }
+
+// covering returns the shortest end of t that spans a period, or else all of t.
+func (t trend) covering(period time.Duration) trend {
 	for i := len(t) - minCommits; i > 0; i-- {
-		if t[i:].span() >= rateWindow {
+		if t[i:].span() >= period {
 			return t[i:]
 		}
 	}

@@ -32,7 +32,7 @@ func NewCommand(s *session.Session) *cobra.Command {
 
   groupctl -b HOST:PORT cluster brokers       are all brokers up?
   groupctl -b HOST:PORT group list --lag      which groups are behind, empty or rebalancing?
-  groupctl -b HOST:PORT group explain GROUP   why?
+  groupctl -b HOST:PORT group explain GROUP   what is wrong with this group?
 
 The commands, by purpose:
 
