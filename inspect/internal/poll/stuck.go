@@ -129,7 +129,7 @@ func (l *lagPoll) examine(ctx context.Context, overdue map[rpc.PartitionID][]*st
 	}
 	limited := *l.Cluster
 	limited.Limiter = l.limiter
-	logs, _ := limited.LogEnds(ctx, l.leaders, slices.SortedFunc(maps.Keys(overdue), rpc.PartitionID.Compare)) // the next poll tries again
+	logs, _ := limited.StartAndStable(ctx, l.leaders, slices.SortedFunc(maps.Keys(overdue), rpc.PartitionID.Compare)) // the next poll tries again
 	unread := map[oldest.Position][]*stuck{}
 	ends := map[rpc.PartitionID]int64{}
 	topics := map[string]bool{}

@@ -65,6 +65,8 @@ const (
 type endsReader struct {
 	cluster *Cluster
 	topics  map[string]*TopicLeaders
+	// inOrder are the offsets that are read one after another, concurrently with the log start offset.
+	inOrder []endKind
 
 	mu      sync.Mutex
 	ends    map[PartitionID]LogEnds
@@ -81,8 +83,19 @@ type unknownEnds struct {
 // offset. Partitions whose leader has changed are retried on the new leader, and once more after a
 // pause if the change is still propagating. Failures are summarized in one problem per cause.
 func (cluster *Cluster) LogEnds(ctx context.Context, topics map[string]*TopicLeaders, wanted []PartitionID) (map[PartitionID]LogEnds, []problem.Problem) {
+	// In any other order, a write between these two requests would look like an open transaction.
+	return cluster.readEnds(ctx, topics, wanted, EndHigh, endStable)
+}
+
+// StartAndStable is LogEnds for a caller that has already read the high watermarks. It leaves End unknown, which
+// saves a round trip.
+func (cluster *Cluster) StartAndStable(ctx context.Context, topics map[string]*TopicLeaders, wanted []PartitionID) (map[PartitionID]LogEnds, []problem.Problem) {
+	return cluster.readEnds(ctx, topics, wanted, endStable)
+}
+
+func (cluster *Cluster) readEnds(ctx context.Context, topics map[string]*TopicLeaders, wanted []PartitionID, inOrder ...endKind) (map[PartitionID]LogEnds, []problem.Problem) {
 	r := &endsReader{
-		cluster: cluster, topics: topics,
+		cluster: cluster, topics: topics, inOrder: inOrder,
 		ends: make(map[PartitionID]LogEnds, len(wanted)), reasons: map[PartitionID]unknownEnds{},
 	}
 	for _, p := range wanted {
@@ -178,10 +191,11 @@ func (r *endsReader) read(ctx context.Context, partitions []PartitionID) {
 	EachNode(wire.SortedKeys(byLeader), func(leader int32) {
 		var wg sync.WaitGroup
 		wg.Go(func() { r.readFromLeader(ctx, leader, endStart, byLeader[leader]) })
-		// In any other order, a write between these two requests would look like an open transaction.
-		responded := r.readFromLeader(ctx, leader, EndHigh, byLeader[leader])
-		if responded {
-			r.readFromLeader(ctx, leader, endStable, byLeader[leader])
+		for _, kind := range r.inOrder {
+			responded := r.readFromLeader(ctx, leader, kind, byLeader[leader])
+			if !responded {
+				break
+			}
 		}
 		wg.Wait()
 	})
