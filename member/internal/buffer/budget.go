@@ -113,7 +113,8 @@ func (b *budget) forOnePartition(partition, batch int64) int64 {
 	if b.buffer.takesWholeFetches() {
 		return min(partition, b.toWire(b.buffer.size))
 	}
-	demanded := min(partition, b.toWire(b.buffer.demand.fetchBytes.get()), b.perBroker(b.free()))
+	unused := b.free() - b.buffer.pending.Load()
+	demanded := min(partition, b.toWire(b.buffer.demand.fetchBytes.get()), b.perBroker(unused))
 	oneBatch := min(batch, b.perBroker(b.buffer.size/4))
 	return max(demanded, oneBatch)
 }

@@ -45,6 +45,7 @@ type Sizer struct {
 
 	partition  int32 // the partition limit before it is lowered to the demand
 	inSessions int32 // the largest partition limit that a fetch session may still apply
+	smallest   int32 // the lowest since the backlog began, which waiting partitions may still have
 	batch      int64 // the largest recent batch that the partition limit has to fit
 	batchAt    time.Time
 	batches    batchStats
@@ -119,7 +120,7 @@ func (s *Sizer) ObserveResponse(bytes int, took time.Duration) (full bool) {
 	return full
 }
 
-// ObserveBatch records the size of a fetched batch, and reports whether it exceeds the partition limit. A broker
+// ObserveBatch records the size of a fetched batch, and reports whether it may exceed its partition limit. A broker
 // returns one such batch per fetch, so other partitions may be waiting for their turn.
 func (s *Sizer) ObserveBatch(batch kgo.FetchBatchMetrics) (oversized bool) {
 	s.mu.Lock()
@@ -133,7 +134,7 @@ func (s *Sizer) ObserveBatch(batch kgo.FetchBatchMetrics) (oversized bool) {
 	if changed := s.budget.observeBatch(size); changed {
 		s.applyLocked()
 	}
-	return size.sent > int64(s.applied.partition)
+	return size.sent > int64(s.smallest)
 }
 
 // A Load is what a poll shows, in bytes.
@@ -188,6 +189,9 @@ func (s *Sizer) applyLocked() {
 	}
 	if s.setsTotal {
 		next.total = int32(s.totalLimit(int64(next.partition)))
+	}
+	if next.partition < s.smallest || s.buffer.demand.backlogs() == 0 {
+		s.smallest = next.partition
 	}
 	if next != s.applied {
 		s.applied = next

@@ -195,3 +195,19 @@ func TestFetchSessionsAreRenewedOnceForABacklogInManyPartitions(t *testing.T) {
 		}
 	}
 }
+
+func TestOversizedBatchesAreJudgedByTheLowestLimitOfTheBacklog(t *testing.T) {
+	s := newSizer(t, 1)
+	account := new(s.buffer.NewAccount())
+	receive(account, Arrival{Bytes: 1, Backlog: MiB})
+	for _, s.partition = range []int32{16 * KiB, MiB} {
+		respond(s, 0, 1)
+	}
+	batch := kgo.FetchBatchMetrics{CompressedBytes: 64 * KiB}
+	during := s.ObserveBatch(batch)
+	account.EndBacklog()
+	respond(s, 0, 1)
+	if after := s.ObserveBatch(batch); !during || after {
+		t.Errorf("got oversized %t during the backlog and %t after it, want true and false", during, after)
+	}
+}
