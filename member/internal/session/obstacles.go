@@ -48,6 +48,19 @@ func (s *Session) reportObstacles(ctx context.Context) {
 	}
 }
 
+// addRefusal adds a broker's current refusal of connections to the reason why the member is out of the group, which
+// may be nil. Since franz-go 1.22.5, kgo retries a join on such connections for up to a minute before it reports an error.
+func (s *Session) addRefusal(reason error) error {
+	refusal := s.refusals.Last()
+	switch {
+	case !kgox.IsRefusal(refusal), kgox.IsRefusal(reason):
+		return reason
+	case reason == nil:
+		return refusal
+	}
+	return fmt.Errorf("%w; %w", reason, refusal)
+}
+
 // findObstacle returns why the client cannot try to join, or nil.
 func (s *Session) findObstacle(ctx context.Context) error {
 	topics := s.client.GetConsumeTopics() // they can change at run time

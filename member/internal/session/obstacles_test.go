@@ -15,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/testutil/greynet"
 	"github.com/groupkit/groupkit/member/internal/events"
 )
 
@@ -95,4 +97,26 @@ func TestObstacleNamesAnUnreachableCoordinator(t *testing.T) {
 			t.Errorf("got %+v, want a Waiting event with %q", waiting, want)
 		}
 	}, kfake.NumBrokers(3))
+}
+
+func TestStatusNamesAConnectionLimitWhileAJoinIsRetried(t *testing.T) {
+	inGroup(t, "", classic, func(t *testing.T, g *group) {
+		link := g.NewLink(t)
+		m := g.join(kgo.Dialer(link.Dial), kgo.AlwaysRetryEOF()) // so that all versions of kgo retry
+		link.OnRequest(func(c *greynet.Conn, key kmsg.Key) {
+			if key == kmsg.JoinGroup || key == kmsg.ApiVersions {
+				c.Break()
+			}
+		})
+		eviction := g.fail(kerr.UnknownMemberID, -1, kmsg.Heartbeat)
+		pass(3 * interval)
+		if err := m.Status().Err; !errors.Is(err, kerr.UnknownMemberID) || !kgox.IsConnectionLimit(err) {
+			t.Errorf("got %v, want the eviction and the connection limit", err)
+		}
+
+		eviction.Remove()
+		link.OnRequest(nil)
+		pass(timeout)
+		m.wantWorking(t, 2)
+	})
 }
