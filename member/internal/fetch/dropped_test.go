@@ -11,6 +11,7 @@ import (
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/testutil/greynet"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/member/internal/buffer"
 	"github.com/groupkit/groupkit/member/internal/channel"
 )
 
@@ -98,7 +99,7 @@ func withRig(t *testing.T, test func(*testing.T, *rig)) {
 			kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.SessionTimeout(9*time.Second), kgo.HeartbeatInterval(time.Second),
 			kgo.FetchMaxWait(500*time.Millisecond),
 		)
-		New(Config{Client: client, Channel: r.Channel, Hook: hook})
+		New(Config{Client: client, Channel: r.Channel, Buffer: buffer.New(1 << 20), Hook: hook})
 		time.Sleep(5 * time.Second)
 		test(t, r)
 	})
