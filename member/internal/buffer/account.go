@@ -33,7 +33,7 @@ func (a *Account) MayCollect() bool {
 func (a *Account) IsFull(blocked bool) bool {
 	b := a.buffer
 	limit := b.limit(blocked)
-	isPaced := !blocked && b.demand.followed.Load() && b.outrunsResume(a.gauge.speed())
+	isPaced := !blocked && !b.takesWholeFetches() && b.outrunsResume(a.gauge.speed())
 	limitsCalls := a.gauge.last.Call > b.share.Load()   // so a longer queue would make them larger
 	if isPaced && !limitsCalls && !b.isNearTrimming() { // polls wait for it, unless another partition needs records
 		limit += limit / 2

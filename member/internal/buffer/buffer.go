@@ -74,7 +74,7 @@ func (b *Buffer) isNearTrimming() bool { return b.queued.Load() > b.size+b.size/
 // reserve returns the part of the buffer that pacing keeps free while records are pending, as in a sink. Responses
 // may waste that much more before records are copied, which saves copies within the same total limit.
 func (b *Buffer) reserve() int64 {
-	if !b.demand.followed.Load() {
+	if b.takesWholeFetches() {
 		return 0
 	}
 	return min(b.pending.Load(), b.size/4)
@@ -155,7 +155,7 @@ func (r *Response) Crowded() bool { return r.crowded }
 // MayOvershoot reports whether a partition may keep that many bytes, although they exceed its share. The
 // response itself does not count: it is in memory already, and a fast handler frees it soon.
 func (r *Response) MayOvershoot(bytes int64, blocked bool) bool {
-	isSmall := r.buffer.demand.followed.Load() && bytes <= r.buffer.Share()/2
+	isSmall := !r.buffer.takesWholeFetches() && bytes <= r.buffer.Share()/2
 	if isSmall && !blocked { // not worth a rewind
 		return true
 	}

@@ -118,7 +118,7 @@ func (b *Buffer) fetchBytes() (bytes int64, limited bool) {
 // because the broker holds a fetch that has no partition with a backlog.
 func (b *Buffer) ExpectsLongPauses() bool {
 	d := &b.demand
-	if !d.followed.Load() || !d.flowing.Load() {
+	if b.takesWholeFetches() || !d.flowing.Load() {
 		return false
 	}
 	return d.fetchBytes.get() < b.share.Load() && !b.outrunsResume(d.speed.get())
@@ -127,7 +127,7 @@ func (b *Buffer) ExpectsLongPauses() bool {
 // ShouldAwaitDemand reports whether no backlog needs records now, and a pause could leave a handler idle.
 func (b *Buffer) ShouldAwaitDemand() bool {
 	d := &b.demand
-	if !d.followed.Load() || !d.flowing.Load() || !d.isMet() {
+	if b.takesWholeFetches() || !d.flowing.Load() || !d.isMet() {
 		return false
 	}
 	speed := d.speed.get()

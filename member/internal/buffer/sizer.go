@@ -62,7 +62,7 @@ type fetchSizes struct{ total, partition int32 }
 // Options returns the client's options, to precede those of the user. Attach lowers their total limit, which
 // remains the highest for a slow link.
 func (s *Sizer) Options(bufferBytes int64, user []kgo.Opt) []kgo.Opt {
-	total := int32(min(max(bufferBytes/8, minInitialBytes), maxFetchBytes))
+	total := int32(clamp(bufferBytes/8, minInitialBytes, maxFetchBytes))
 	s.setsTotal = !slices.ContainsFunc(user, func(opt kgo.Opt) bool { return kgox.OptionName(opt) == "FetchMaxBytes" })
 	s.setsPartition = true
 	for _, opt := range user {
@@ -183,7 +183,7 @@ func (s *Sizer) applyLocked() {
 	next := s.initial
 	if s.setsPartition {
 		next.partition = s.partition
-		if s.buffer.demand.followed.Load() {
+		if !s.buffer.takesWholeFetches() {
 			next.partition = int32(min(int64(s.partition), s.demandLimit()))
 		}
 	}

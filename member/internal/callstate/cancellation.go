@@ -33,7 +33,7 @@ func (c *Call) DistrustsNil() bool {
 // MayHaveSeenPreemption reports whether user code may have failed or stopped because the call was preempted.
 func (c *Call) MayHaveSeenPreemption() bool { return c.IsPreempted() && !c.Unaware.Load() }
 
-// IsPreempted reports whether the member has canceled the call in order to give up the partition.
+// IsPreempted reports whether the member has canceled the call in order to release the partition.
 func (c *Call) IsPreempted() bool {
 	return c.Cancellation() == Preempted || c.Cancellation() == Expired
 }
