@@ -169,6 +169,16 @@ func (h *Hook) refusal(node int32) blocked.TimedError {
 	return blocked.TimedError{Err: refused.Err, At: refused.At}
 }
 
+// lastResponder returns the broker whose fetch has succeeded most recently.
+func (h *Hook) lastResponder() (last broker) {
+	for _, b := range h.snapshot() {
+		if b.succeeded.After(last.succeeded) {
+			last = b
+		}
+	}
+	return last
+}
+
 // snapshot returns a copy of each broker's state.
 func (h *Hook) snapshot() map[int32]broker {
 	h.mu.Lock()

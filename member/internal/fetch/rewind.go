@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"context"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -14,10 +15,14 @@ import (
 // A slow broker extends it; see rewindHold.
 const rewindInterval = time.Second
 
+// renewalPatience is how long the test connection before a renewal may take. Rewinds wait meanwhile.
+const renewalPatience = 3 * time.Second
+
 // rewindTrimmed rewinds the trimmed partitions whenever one of them has room again. Any rewind also starts
 // new fetch sessions, which kgo has no other call for. It also wakes resumed partitions, because the same limits
 // apply to everything that cancels fetches repeatedly.
-func (f *Fetcher) rewindTrimmed(halted <-chan struct{}) {
+func (f *Fetcher) rewindTrimmed(ctx context.Context) {
+	halted := ctx.Done()
 	for {
 		select {
 		case <-f.rewinds:
@@ -32,12 +37,16 @@ func (f *Fetcher) rewindTrimmed(halted <-chan struct{}) {
 		if !f.cfg.Hook.awaitHolds(halted) {
 			return
 		}
+		renewal := f.takeRenewal(ctx)
 		f.polls.between(func() {
-			rewound := f.rewind()
-			if f.renewal != nil && !rewound {
-				f.renew(*f.renewal)
+			switch rewound := f.rewind(); {
+			case rewound: // which also starts new sessions
+			case renewal != nil:
+				f.renew(*renewal)
+			default:
+				return
 			}
-			f.renewal = nil
+			f.renewal.Store(nil) // a request that has arrived meanwhile is served too
 		})
 		if !xtime.SleepOrStop(rewindInterval, halted) {
 			return
@@ -85,8 +94,18 @@ type renewal struct {
 // requestRenewal takes a partition that the last poll had records for.
 func (f *Fetcher) requestRenewal(p Partition) {
 	_, epoch := f.leaderOf(p)
-	f.renewal = &renewal{partition: p, leaderEpoch: epoch}
+	f.renewal.Store(&renewal{partition: p, leaderEpoch: epoch})
 	xsync.Signal(f.rewinds)
+}
+
+// takeRenewal returns the requested renewal, or nil. It drops the request if the member cannot reconnect, because
+// outdated limits only slow down a backlog.
+func (f *Fetcher) takeRenewal(ctx context.Context) *renewal {
+	r := f.renewal.Swap(nil)
+	if r == nil || !f.canReconnect(ctx, f.cfg.Hook.lastResponder(), renewalPatience) {
+		return nil
+	}
+	return r
 }
 
 // renew starts new fetch sessions without moving a partition. After a leader change or a revocation, kgo does that itself.

@@ -101,6 +101,19 @@ func TestBacklogOfADefaultMemberFitsASmallPod(t *testing.T) {
 	}
 }
 
+// A renewal closes the fetch connections, which cannot be replaced at a connection limit or with outdated credentials.
+func TestBacklogKeepsConnectionsThatCannotBeReplaced(t *testing.T) {
+	w := compressedBacklog(each, 3*time.Second)
+	w.arrival = inBurst
+	w.refusing = true
+	w.bufferBytes = 64 * MiB
+	w.buffers = 1
+	w.busy = 60
+	if got, limit := drain(t, w), w.perBuffer+time.Second; got.Drain > limit {
+		t.Errorf("got %+v, want a drain of at most %v", got, limit)
+	}
+}
+
 // Each response has one batch, so a partition waits 20 s for its turn.
 func TestBacklogOfOversizedBatchesBlocksOnlyAStuckPartition(t *testing.T) {
 	for want, stuck := range []bool{false, true} {

@@ -2,6 +2,7 @@ package backlogs
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -126,7 +127,11 @@ func serve(t *testing.T, w workload, logs []log) (*kafkatest.Cluster, *greynet.L
 			t.Fatal(err)
 		}
 	}
+	began := time.Now()
 	link := greynet.New(func(ctx context.Context, c *greynet.Conn) (greynet.Broker, error) {
+		if w.refusing && time.Since(began) >= idleTime {
+			return nil, errors.New("too many connections")
+		}
 		conn, err := cluster.Dial(ctx, "tcp", c.Address)
 		return &broker{fake: conn, logs: logs, isStuck: w.isStuck}, err
 	})

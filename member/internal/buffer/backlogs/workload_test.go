@@ -64,6 +64,7 @@ type userLimits struct{ minBytes, partitionBytes int32 }
 type workload struct {
 	brokers     int
 	roundTrip   time.Duration
+	refusing    bool // the brokers accept no new connection after idleTime
 	bufferBytes int
 	extraBytes  int // added to Config.BufferBytes, for the same backlog and handlers
 	buffers     int // in the backlog
