@@ -43,6 +43,7 @@ func TestProgressRule(t *testing.T) {
 			f.Commit = TimedError{errDown, second(0)}
 		}, queries: 6},
 		{name: "waiting for its turn in full responses", change: func(f *Facts, s int) { f.End, f.Turns = 20, []Turns{{Saturated: second(s)}} }, queries: 6},
+		{name: "skipping aborted records", change: func(f *Facts, s int) { f.End, f.LastBatch = 20, second(s) }, queries: 6},
 		{name: "one write after the other", change: func(f *Facts, s int) { f.Write = TimedError{errUnacknowledged, second(s)} }, queries: 6},
 		{name: "moved past an oversized batch", change: func(f *Facts, _ int) {
 			f.Next = 11

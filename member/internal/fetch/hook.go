@@ -32,6 +32,9 @@ type Hook struct {
 	brokers    map[int32]*broker
 	failure    blocked.TimedError // the last fetch without a response, which kgo retries without reporting it
 	partitions int                // that the member owns
+
+	// batches has the time of each partition's last batch. It is nil unless the client skips aborted records.
+	batches map[kgox.TopicPartition]time.Time
 }
 
 // Defaults returns the options to put before the user's.
@@ -47,6 +50,9 @@ func (h *Hook) attach(client *kgo.Client, queues *buffer.Buffer) {
 	h.maxWait = kgox.Value[time.Duration](client, kgo.FetchMaxWait)
 	h.timeout = h.maxWait + kgox.Value[time.Duration](client, kgo.RequestTimeoutOverhead) + pollAllowance
 	h.changed = make(chan struct{}, 1)
+	if kgox.IsolationOf(client) == kgox.ReadCommitted {
+		h.batches = make(map[kgox.TopicPartition]time.Time)
+	}
 }
 
 // update calls change with the lock held.
@@ -92,9 +98,14 @@ func (h *Hook) OnBrokerRead(from kgo.BrokerMetadata, key int16, bytes int, _, to
 }
 
 // OnFetchBatchRead implements kgo.HookFetchBatchRead.
-func (h *Hook) OnFetchBatchRead(from kgo.BrokerMetadata, _ string, _ int32, batch kgo.FetchBatchMetrics) {
+func (h *Hook) OnFetchBatchRead(from kgo.BrokerMetadata, topic string, partition int32, batch kgo.FetchBatchMetrics) {
 	if oversized := h.sizes.ObserveBatch(batch); oversized {
 		h.update(from.NodeID, (*broker).limitReached)
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.batches != nil {
+		h.batches[kgox.TP(topic, partition)] = time.Now()
 	}
 }
 
@@ -123,11 +134,11 @@ func (h *Hook) fetchEnded(node int32, e2e kgo.BrokerE2E) {
 	})
 }
 
-// facts returns the facts that concern all partitions.
-func (h *Hook) facts() blocked.Facts {
+// facts returns what the hook knows about the fetches of a partition.
+func (h *Hook) facts(tp kgox.TopicPartition) blocked.Facts {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	facts := blocked.Facts{LastWire: h.failure, LastRefusal: h.refusals.Last()}
+	facts := blocked.Facts{LastBatch: h.batches[tp], LastWire: h.failure, LastRefusal: h.refusals.Last()}
 	for _, b := range h.brokers {
 		if !b.saturated.IsZero() {
 			facts.Turns = append(facts.Turns, blocked.Turns{Saturated: b.saturated, Served: b.served})
@@ -144,6 +155,14 @@ func (h *Hook) expect(leader int32, partitions int) {
 			h.useLocked(b, now)
 		}
 	})
+}
+
+// forget removes a partition of a member that now owns that many.
+func (h *Hook) forget(tp kgox.TopicPartition, partitions int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.partitions = partitions
+	delete(h.batches, tp)
 }
 
 // useLocked counts a broker among those that share the memory for responses.
