@@ -89,6 +89,7 @@ func options() map[string]option {
 		"FetchMaxWait":              is(kgo.FetchMaxWait(d), "time.Duration", d),
 		"MaxBufferedBytes":          is(kgo.MaxBufferedBytes(7<<20), "int64", int64(7<<20)),
 		"FetchMinBytes":             is(kgo.FetchMinBytes(7<<10), "int32", int32(7<<10)),
+		"MaxConcurrentFetches":      is(kgo.MaxConcurrentFetches(3), "int", 3),
 		"GroupProtocol":             is(kgo.GroupProtocol("p"), "string", "p"),
 		"HeartbeatInterval":         is(kgo.HeartbeatInterval(d), "time.Duration", d),
 		"InstanceID":                is(kgo.InstanceID("i"), "string", "i"),

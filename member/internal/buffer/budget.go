@@ -24,7 +24,7 @@ const (
 // kgo holds one response for each broker, and has one limit for all of them. The Sizer's lock guards it.
 type budget struct {
 	buffer  *Buffer
-	brokers int64
+	brokers int64 // that may respond at the same time
 
 	sample    volume
 	expansion peak[float64] // of complete samples; the highest counts, because topics differ

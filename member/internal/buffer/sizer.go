@@ -38,6 +38,7 @@ type Sizer struct {
 	setsTotal, setsPartition bool
 	minBytes                 int64 // kgo.FetchMinBytes; a broker delays a smaller response
 	maxBytes                 int64 // the highest total limit
+	maxFetches               int   // kgo.MaxConcurrentFetches; negative if there is no limit
 
 	budget  budget
 	headers int  // per record, in the last poll
@@ -85,6 +86,7 @@ func (s *Sizer) Attach(client *kgo.Client, buffer *Buffer) {
 	s.buffer = buffer
 	s.budget = budget{buffer: buffer, brokers: 1}
 	s.minBytes = int64(kgox.Value[int32](client, kgo.FetchMinBytes))
+	s.maxFetches = kgox.Value[int](client, kgo.MaxConcurrentFetches)
 	s.maxBytes = maxFetchBytes
 	if kgox.Value[int32](client, kgo.BrokerMaxReadBytes) < 2*maxFetchBytes { // kgo checks it only against the initial size
 		s.maxBytes = int64(s.initial.total)
@@ -92,10 +94,13 @@ func (s *Sizer) Attach(client *kgo.Client, buffer *Buffer) {
 	s.applyLocked()
 }
 
-// SetBrokers sets how many brokers may respond at the same time.
+// SetBrokers sets how many brokers the member fetches from.
 func (s *Sizer) SetBrokers(n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.maxFetches >= 0 {
+		n = min(n, max(s.maxFetches, 1)) // with 0, kgo sends one fetch for each poll
+	}
 	if s.buffer != nil && s.budget.brokers != int64(n) {
 		s.budget.brokers = int64(n)
 		s.applyLocked()

@@ -63,6 +63,8 @@ func TestTotalLimitFollowsTheBudget(t *testing.T) {
 		"the user's partition limit": {brokers: 4, expansion: 16, user: []kgo.Opt{kgo.FetchMaxPartitionBytes(40 * MiB)}, want: 40 * MiB},
 		"the user's minimum":         {brokers: 4, expansion: 16, user: []kgo.Opt{kgo.FetchMinBytes(MiB)}, want: MiB},
 		"a very large minimum":       {brokers: 4, expansion: 16, user: []kgo.Opt{kgo.FetchMinBytes(200 * MiB)}, want: 8 * MiB},
+		"two fetches at a time":      {brokers: 4, expansion: 16, user: []kgo.Opt{kgo.MaxConcurrentFetches(2)}, want: 256 * KiB},
+		"one fetch for each poll":    {brokers: 4, expansion: 16, user: []kgo.Opt{kgo.MaxConcurrentFetches(0)}, want: 512 * KiB},
 		"the user's read limit":      {brokers: 1, expansion: 1, handled: 64 * MiB, user: []kgo.Opt{kgo.BrokerMaxReadBytes(10 * MiB)}, want: 8 * MiB},
 	} {
 		s := newSizer(t, c.brokers, c.user...)
