@@ -53,7 +53,8 @@ func (c *Call) ShouldStop(ctx context.Context) bool {
 // CheckInterrupted implements member.Interrupted. It remembers why it has returned true.
 func (c *Call) CheckInterrupted(ctx context.Context) bool {
 	stops := c.ShouldStop(ctx) && !c.awaitsCancellation()
-	if !stops && ctx.Err() == nil {
+	canceled := ctx.Err() != nil // always called, because Err notes that user code has seen the cancellation
+	if !stops && !canceled {
 		return false
 	}
 	isShielded := c.WrapsEach() && !c.Forced.Load() // so only ctx can be the reason
