@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"runtime"
+	"sync"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -31,6 +33,26 @@ func privateField[T any](owner any, path ...string) *T {
 func HasLeftGroup(client *kgo.Client) bool {
 	leaving := privateField[atomic.Bool](client, "consumer", "leaving")
 	return leaving != nil && leaving.Load()
+}
+
+// DropZstdFinalizers keeps kgo from closing the client's zstd decoders in finalizers, for tests in virtual time. The
+// decoders have no goroutines, so nothing leaks. Call it from OnNewClient. It does nothing with a custom
+// decompressor, or with a version of kgo that lacks the private pool.
+func DropZstdFinalizers(client *kgo.Client) {
+	decompressor := Value[kgo.Decompressor](client, kgo.WithDecompressor)
+	if reflect.TypeOf(decompressor) != reflect.TypeOf(kgo.DefaultDecompressor()) {
+		return
+	}
+	pool := privateField[sync.Pool](decompressor, "unzstdPool")
+	if pool == nil {
+		return
+	}
+	newDecoder := pool.New
+	pool.New = func() any {
+		decoder := newDecoder()
+		runtime.SetFinalizer(decoder, nil)
+		return decoder
+	}
 }
 
 var errEpochUnchanged = errors.New("cannot bump the producer epoch with this version of franz-go; restart the member, and upgrade groupkit")

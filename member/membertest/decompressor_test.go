@@ -5,6 +5,7 @@ import (
 	"errors"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -52,4 +53,55 @@ func TestCompressedRecordsKeepTheirCodecAndLimit(t *testing.T) {
 		})
 	}
 	runFinalizers()
+}
+
+// A decompressionSpy is a kgo.Decompressor and a kgo.PoolDecompressBytes that notes whether it was used.
+type decompressionSpy struct{ used atomic.Bool }
+
+func (s *decompressionSpy) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
+	s.used.Store(true)
+	return kgo.DefaultDecompressor().Decompress(src, codec)
+}
+
+func (s *decompressionSpy) GetDecompressBytes([]byte, kgo.CompressionCodecType) []byte {
+	s.used.Store(true)
+	return nil
+}
+
+func (*decompressionSpy) PutDecompressBytes([]byte) {}
+
+// roundTrip produces a compressed record of 2 MiB with a new client, and returns the error of reading it.
+func roundTrip(t *testing.T, options ...kgo.Opt) error {
+	t.Helper()
+	client, err := kgo.NewClient(append(options, kgo.ConsumeTopics("t"), kgo.ProducerBatchMaxBytes(3<<20))...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: make([]byte, 2<<20)}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	return client.PollFetches(t.Context()).Err()
+}
+
+func TestCompressedRecordsUseTheOptionsOfEachClient(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 1)
+		shared := kafka.Client()
+		readWith := func(own ...kgo.Opt) error { return roundTrip(t, append(own, shared...)...) }
+
+		var decompressor, pool decompressionSpy
+		if err := readWith(kgo.WithDecompressor(&decompressor)); err != nil || !decompressor.used.Load() {
+			t.Errorf("got error %v, decompressor used: %t; want nil and true", err, decompressor.used.Load())
+		}
+		if err := readWith(kgo.WithPools(&pool)); err != nil || !pool.used.Load() {
+			t.Errorf("got error %v, pool used: %t; want nil and true", err, pool.used.Load())
+		}
+		if err := readWith(kgo.MaxDecompressBatchBytes(1 << 20)); err == nil {
+			t.Error("got nil, want the error of MaxDecompressBatchBytes")
+		}
+		if err := readWith(); err != nil {
+			t.Errorf("got %v, want nil: the limit belongs to another client", err)
+		}
+	})
 }

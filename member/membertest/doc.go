@@ -42,9 +42,9 @@
 // handler an in-memory store instead of a database. Call t.Run and t.Parallel
 // outside [Test].
 //
-// kgo's default zstd decoder crashes the process if it is used in virtual time, so
-// the members and the options of [Kafka.Client] have a different one. The in-memory
-// broker still uses kgo's decoder to compact a topic, or to find an offset by
-// timestamp, as a leader requests when it weighs partitions by lag. Use another codec
-// in such tests, and if you pass kgo.DefaultDecompressor to kgo.WithDecompressor.
+// kgo's zstd decoder crashes the process if it is used in virtual time. The members
+// and the options of [Kafka.Client] have a hook that prevents the crash. The in-memory
+// broker has no such hook, and decodes records to compact a topic, or to find an offset
+// by timestamp, as a leader requests when it weighs partitions by lag. Use another codec
+// in such tests, and if your own decompressor calls kgo.DefaultDecompressor.
 package membertest
