@@ -129,7 +129,7 @@ func newMember(t *testing.T, cluster *kafkatest.Cluster, cfg member.HooksConfig,
 		m.checkStates(t)
 		if t.Failed() {
 			for _, e := range m.events.All() {
-				t.Logf("%s %s gen %d %s (%s) %v %v", e.Time.Format("05.000"), e.Member, e.Generation, e.Kind, e.State, e.Assigned, e.Err)
+				t.Logf("%s %s gen %d %s (%s) %v %v", e.Time.Format("04:05.000"), e.Member, e.Generation, e.Kind, e.State, e.Assigned, e.Err)
 			}
 		}
 	})

@@ -43,7 +43,7 @@ func stand(t *testing.T, cluster *kafkatest.Cluster, cfg member.ElectionConfig) 
 		c.close(t)
 		if t.Failed() {
 			for _, e := range c.events.All() {
-				t.Logf("%s %s gen %d %s (%s) leader %s %v", e.Time.Format("05.000"), e.Member, e.Generation, e.Kind, e.State, e.LeaderID, e.Err)
+				t.Logf("%s %s gen %d %s (%s) leader %s %v", e.Time.Format("04:05.000"), e.Member, e.Generation, e.Kind, e.State, e.LeaderID, e.Err)
 			}
 		}
 	})

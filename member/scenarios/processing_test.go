@@ -43,7 +43,7 @@ func startRun(t *testing.T, cluster *kafkatest.Cluster, configure func(*member.C
 	t.Cleanup(func() {
 		if t.Failed() {
 			for _, e := range r.events.All() {
-				t.Logf("%s %s gen %d %s %v %s[%d]@%d %v", e.Time.Format("05.000"), e.Member, e.Generation, e.Kind, e.Assigned, e.Topic, e.Partition, e.Offset, e.Err)
+				t.Logf("%s %s gen %d %s %v %s[%d]@%d %v", e.Time.Format("04:05.000"), e.Member, e.Generation, e.Kind, e.Assigned, e.Topic, e.Partition, e.Offset, e.Err)
 			}
 		}
 	})
