@@ -111,7 +111,8 @@ func (f *groupFacts) lookupTimes(group *Group) map[rpc.PartitionID][]time.Time {
 	}
 	for _, row := range group.Lag.Partitions {
 		p := row.id()
-		if all[p] != nil || row.Unsubscribed {
+		isUnread := row.End == nil // a lookup would wait for the same leader again
+		if all[p] != nil || row.Unsubscribed || isUnread {
 			continue
 		}
 		if times := f.rateTimes(p); times != nil && len(times) <= budget {

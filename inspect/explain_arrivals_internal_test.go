@@ -32,3 +32,23 @@ func TestTimestampsAreNotJudgedByADeletedTopicsCommits(t *testing.T) {
 		}
 	}
 }
+
+func TestRateLookupsSkipALeaderThatStoppedResponding(t *testing.T) {
+	second := func(n int64) time.Time { return time.Unix(1e9+n, 0) }
+	p := rpc.PartitionID{Topic: "orders"}
+	idle := map[rpc.PartitionID]sampledOffsets{p: {committed: 20, end: 20}}
+	f := groupFacts{commits: newCommitHistory(), samples: lagSamples{{at: second(60), offsets: idle}, {at: second(61), offsets: idle}}}
+	f.commits.all[p] = []explain.TimedOffset{{At: second(20), Offset: 10}, {At: second(50), Offset: 20}}
+	for name, test := range map[string]struct {
+		end  *int64
+		want int
+	}{
+		"the last read succeeded": {new(int64(20)), 3},
+		"the last read failed":    {nil, 0},
+	} {
+		group := &Group{Lag: &GroupLag{Partitions: []PartitionLag{{Topic: p.Topic, End: test.end}}}}
+		if got := len(f.lookupTimes(group)[p]); got != test.want {
+			t.Errorf("%s: got %d lookups, want %d", name, got, test.want)
+		}
+	}
+}
