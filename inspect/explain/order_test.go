@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // evictions returns a history in which two members take turns at partition 0, and each then leaves and returns.
@@ -52,5 +53,29 @@ func TestOrderBlamesASingleClientThatLeavesBeforeItCommits(t *testing.T) {
 	got := causesOf(Diagnose("g", append(seen, waiting(func(*Backlog) {})), Limits{}))
 	if want := []Cause{LeavesRepeatedly, Stalled}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+// One client goes away three times while it owns the partition. Its max.poll.interval.ms is one minute.
+func TestOrderBlamesASingleClientUnlessItStaysUntilThePollLimit(t *testing.T) {
+	for stay, want := range map[time.Duration][]Cause{
+		40 * time.Second: {LeavesRepeatedly, Stalled},
+		59 * time.Second: {Stalled, LeavesRepeatedly},
+	} {
+		period := stay + time.Second
+		seen := []Observation{logged(0, 1, member("a-1", 0, 1))}
+		for n := range 3 {
+			joined := 600 - float64(3-n)*period.Seconds()
+			left := joined + stay.Seconds()
+			id := fmt.Sprint("x-", n)
+			seen = append(seen,
+				logged(joined, int32(2*n+2), member("a-1", 1), member(id, 0)),
+				loggedEvent(left, MemberEvent{Member: id, Kind: "left"}),
+				logged(left, int32(2*n+3), member("a-1", 0, 1)))
+		}
+		seen = append(seen, waiting(func(b *Backlog) { b.Waited = 3 * period }))
+		if got := causesOf(Diagnose("g", seen, Limits{})); !slices.Equal(got, want) {
+			t.Errorf("the client stays for %v: got %v, want %v", stay, got, want)
+		}
 	}
 }

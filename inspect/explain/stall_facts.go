@@ -85,7 +85,11 @@ func oneClientFlaps(h *history, b *Backlog, now time.Time) bool {
 	othersLeft := slices.ContainsFunc(departures, func(d *departure) bool { return isOther(d.member) })
 	othersStayed := slices.ContainsFunc(last.rebalance.after.Members, isOther)
 	pollLimit := last.member.RebalanceTimeout.Duration() // 0 if unknown
-	mayBeEvicted := pollLimit > 0 && b.Waited >= pollLimit*time.Duration(len(departures)-1)
+	waitedLongEnough := pollLimit > 0 && b.Waited >= pollLimit*time.Duration(len(departures)-1)
+	stayedLongEnough := slices.ContainsFunc(departures, func(d *departure) bool {
+		return d.began == nil || d.rebalance.at.Sub(d.began.at) >= pollLimit*9/10 // a join may be observed late
+	})
+	mayBeEvicted := waitedLongEnough && stayedLongEnough
 	return othersStayed && !othersLeft && !mayBeEvicted
 }
 
