@@ -19,12 +19,13 @@ import (
 )
 
 const (
-	batchRows    = 500
-	batchBytes   = 16 << 20
-	pollInterval = 250 * time.Millisecond
-	timeout      = 10 * time.Second // of the claim, and of each batch
-	retryWindow  = 30 * time.Second // after a successful batch; long enough to reset the backoff of Lead
-	reducedFor   = time.Minute      // how long smaller batches are used before the full size is tried again
+	batchRows         = 500
+	batchBytes        = 16 << 20
+	pollInterval      = 250 * time.Millisecond
+	timeout           = 10 * time.Second // of the claim, and of each batch
+	retryWindow       = 30 * time.Second // after a successful batch; long enough to reset the backoff of Lead
+	reducedFor        = time.Minute      // how long smaller batches are used before the full size is tried again
+	maxRepublishDelay = 30 * time.Second
 )
 
 var (
@@ -41,6 +42,10 @@ type relay struct {
 
 	maxBytes    int64     // of a batch with several rows; shrinks until the topic accepts the batches
 	lastRelayed time.Time // when a batch was last published and deleted
+
+	// Each failed delete duplicates a batch, so it has its own backoff, which outlasts the term.
+	republishDelay time.Duration
+	republishAt    time.Time
 }
 
 // A row is a row of the table outbox, as selectBatch returns it.
@@ -86,6 +91,10 @@ func (r *relay) lead(ctx context.Context, term member.Term) error {
 // attempt relays with a new producer and a new claim, until anything fails. It returns nil if the term has ended,
 // or if it is time to try full batches again.
 func (r *relay) attempt(ctx context.Context, term member.Term) error {
+	sleep(ctx, time.Until(r.republishAt))
+	if ctx.Err() != nil {
+		return nil
+	}
 	options := slices.Concat(r.client, []kgo.Opt{
 		kgo.TransactionalID(r.job),
 		kgo.WithContext(ctx),
@@ -196,8 +205,11 @@ func (r *relay) relayBatch(ctx context.Context, producer *kgo.Client, claimed in
 		return false, fmt.Errorf("publish rows %d to %d to topic %q: %w", batch[0].ID, last.ID, r.topic, err)
 	}
 	if err := r.delete(ctx, claimed, batch); err != nil {
+		r.republishDelay = min(max(2*r.republishDelay, time.Second), maxRepublishDelay)
+		r.republishAt = time.Now().Add(r.republishDelay)
 		return false, fmt.Errorf("delete the published rows: %w", err)
 	}
+	r.republishDelay = 0
 	r.lastRelayed = time.Now()
 	return last.HasNext, nil
 }
