@@ -37,8 +37,8 @@ func TestAbortedRecordsAreNotDelivered(t *testing.T) {
 		cfg := member.Config{Group: "g", Topics: []string{"t"}, Client: []kgo.Opt{kgo.FetchIsolationLevel(kgo.ReadCommitted())}}
 		m := kafka.Start(cfg, func(context.Context, []*kgo.Record) error { return nil })
 		time.Sleep(10 * time.Second)
-		if got := len(m.Handled()); got != 1 {
-			t.Errorf("got %d records, want only the committed one", got)
+		if got := m.Handled(); len(got) != 1 || string(got[0].Value) != "committed" {
+			t.Errorf("got %d records, want only the committed one", len(got))
 		}
 	})
 }

@@ -82,6 +82,8 @@ func TestProgressRule(t *testing.T) {
 			f.Turns = []Turns{{Saturated: second(s), Served: second(s - 20)}}
 		},
 			want: ByFetch, says: "return no records", known: 21, unready: 30, queries: 6},
+		{name: "fetches return nothing after aborted records", change: func(f *Facts, s int) { f.End, f.LastBatch = 20, second(min(s, 10)) },
+			want: ByFetch, says: "return no records", known: 25, unready: 40, queries: 6},
 		{name: "leader down", leaderDown: true,
 			want: ByFetch, says: "lag is unknown", known: 30, unready: 45, queries: 11},
 		{name: "open transaction", change: func(f *Facts, s int) { f.End, f.LastWire = 20, TimedError{errDown, second(s)} }, openAt: 10,

@@ -13,7 +13,7 @@
 //
 //   - A rewind fetches trimmed records again, once every broker had time to complete a fetch. A renewal is a rewind
 //     that moves nothing, and replaces the limits that brokers keep in their fetch sessions. It is skipped
-//     if the member cannot open a new connection.
+//     if a broker does not accept a new connection.
 //   - A wake-up ends a fetch that delays a newly assigned or resumed partition, if reconnecting is faster
 //     and the broker accepts new connections.
 //

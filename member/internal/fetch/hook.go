@@ -104,7 +104,7 @@ func (h *Hook) OnFetchBatchRead(from kgo.BrokerMetadata, topic string, partition
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.batches != nil {
+	if h.batches != nil && batch.NumRecords > 0 { // a batch before the fetch offset has none
 		h.batches[kgox.TP(topic, partition)] = time.Now()
 	}
 }
@@ -157,11 +157,11 @@ func (h *Hook) expect(leader int32, partitions int) {
 	})
 }
 
-// forget removes a partition of a member that now owns that many.
-func (h *Hook) forget(tp kgox.TopicPartition, partitions int) {
+// forget removes a partition. owned is the number that remain.
+func (h *Hook) forget(tp kgox.TopicPartition, owned int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.partitions = partitions
+	h.partitions = owned
 	delete(h.batches, tp)
 }
 
@@ -186,16 +186,6 @@ func (h *Hook) refusal(node int32) blocked.TimedError {
 		return blocked.TimedError{}
 	}
 	return blocked.TimedError{Err: refused.Err, At: refused.At}
-}
-
-// lastResponder returns the broker whose fetch has succeeded most recently.
-func (h *Hook) lastResponder() (last broker) {
-	for _, b := range h.snapshot() {
-		if b.succeeded.After(last.succeeded) {
-			last = b
-		}
-	}
-	return last
 }
 
 // snapshot returns a copy of each broker's state.

@@ -2,6 +2,7 @@ package fetch
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -15,8 +16,8 @@ import (
 // A slow broker extends it; see rewindHold.
 const rewindInterval = time.Second
 
-// renewalPatience is how long the test connection before a renewal may take. Rewinds wait meanwhile.
-const renewalPatience = 3 * time.Second
+// reconnectTimeout is how long the test connections before a renewal may take. Rewinds wait meanwhile.
+const reconnectTimeout = 3 * time.Second
 
 // rewindTrimmed rewinds the trimmed partitions whenever one of them has room again. Any rewind also starts
 // new fetch sessions, which kgo has no other call for. It also wakes resumed partitions, because the same limits
@@ -37,17 +38,16 @@ func (f *Fetcher) rewindTrimmed(ctx context.Context) {
 		if !f.cfg.Hook.awaitHolds(halted) {
 			return
 		}
-		renewal := f.takeRenewal(ctx)
+		needsRenewal := false
 		f.polls.between(func() {
-			switch rewound := f.rewind(); {
-			case rewound: // which also starts new sessions
-			case renewal != nil:
-				f.renew(*renewal)
-			default:
-				return
+			if rewound := f.rewind(); rewound { // which also starts new sessions
+				f.renewal = nil
 			}
-			f.renewal.Store(nil) // a request that has arrived meanwhile is served too
+			needsRenewal = f.renewal != nil
 		})
+		if needsRenewal {
+			f.serveRenewal(ctx)
+		}
 		if !xtime.SleepOrStop(rewindInterval, halted) {
 			return
 		}
@@ -94,18 +94,40 @@ type renewal struct {
 // requestRenewal takes a partition that the last poll had records for.
 func (f *Fetcher) requestRenewal(p Partition) {
 	_, epoch := f.leaderOf(p)
-	f.renewal.Store(&renewal{partition: p, leaderEpoch: epoch})
+	f.renewal = &renewal{partition: p, leaderEpoch: epoch}
 	xsync.Signal(f.rewinds)
 }
 
-// takeRenewal returns the requested renewal, or nil. It drops the request if the member cannot reconnect, because
-// outdated limits only slow down a backlog.
-func (f *Fetcher) takeRenewal(ctx context.Context) *renewal {
-	r := f.renewal.Swap(nil)
-	if r == nil || !f.canReconnect(ctx, f.cfg.Hook.lastResponder(), renewalPatience) {
-		return nil
+// serveRenewal drops the request if a connection could not be replaced. Each waiting partition is then fetched
+// once more with its outdated limit.
+func (f *Fetcher) serveRenewal(ctx context.Context) {
+	reconnects := f.canReconnectAll(ctx)
+	f.polls.between(func() {
+		if reconnects {
+			f.renew(*f.renewal)
+		}
+		f.renewal = nil
+	})
+}
+
+// canReconnectAll tests a new connection to each broker whose fetches succeed. Each has its own connection limit.
+func (f *Fetcher) canReconnectAll(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, reconnectTimeout)
+	defer cancel()
+	var tests sync.WaitGroup
+	for _, b := range f.cfg.Hook.snapshot() {
+		isServing := b.succeeded.After(b.failed) && time.Since(b.succeeded) < f.cfg.Hook.timeout
+		if !isServing {
+			continue
+		}
+		tests.Go(func() {
+			if !f.cfg.Channel.Accepts(ctx, b.metadata) {
+				cancel()
+			}
+		})
 	}
-	return r
+	tests.Wait()
+	return ctx.Err() == nil
 }
 
 // renew starts new fetch sessions without moving a partition. After a leader change or a revocation, kgo does that itself.

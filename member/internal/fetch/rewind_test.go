@@ -29,7 +29,7 @@ func TestRenewalStartsANewSessionUnlessTheLeaderHasChanged(t *testing.T) {
 			p.cursor.Follow(&client.PollFetches(t.Context())[0].Topics[0].Partitions[0])
 			f.requestRenewal(p)
 			if leaderChanged {
-				f.renewal.Load().leaderEpoch--
+				f.renewal.leaderEpoch--
 			}
 			time.Sleep(time.Second)
 
@@ -40,7 +40,7 @@ func TestRenewalStartsANewSessionUnlessTheLeaderHasChanged(t *testing.T) {
 				}
 				return nil, nil, false
 			})
-			f.renew(*f.renewal.Load())
+			f.renew(*f.renewal)
 			time.Sleep(time.Minute)
 			if repeated := client.BufferedFetchRecords(); renewed.Load() == leaderChanged || repeated > 0 {
 				t.Errorf("got a new session: %t, and %d repeated records; want %t and 0", renewed.Load(), repeated, !leaderChanged)

@@ -75,7 +75,7 @@ func (f *Fetcher) restartIfDelayed(a *assignment) {
 	if ready == nil { // so that no poll is interrupted in vain
 		return
 	}
-	if !f.canReconnect(context.Background(), leader, toleratedWait) {
+	if !f.canReconnect(leader) {
 		a.starts = nil
 		return
 	}
@@ -120,8 +120,8 @@ func awaitsFirstRecord(p Partition, offset int64) bool {
 
 // canReconnect tests a new connection to a broker. Canceling a fetch closes its connection, which may be
 // irreplaceable after the credentials were rotated, or at a connection limit.
-func (f *Fetcher) canReconnect(ctx context.Context, b broker, timeout time.Duration) bool {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+func (f *Fetcher) canReconnect(b broker) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), toleratedWait)
 	defer cancel()
 	return f.cfg.Channel.Accepts(ctx, b.metadata)
 }
@@ -139,7 +139,7 @@ func (f *Fetcher) wakeResumed(halted <-chan struct{}) bool {
 		xsync.Signal(f.resumptions.pending)
 		return true
 	}
-	if f.canReconnect(context.Background(), leader, toleratedWait) {
+	if f.canReconnect(leader) {
 		f.polls.between(f.restartStarved)
 	}
 	return xtime.SleepOrStop(toleratedWait, halted)

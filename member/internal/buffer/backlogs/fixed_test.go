@@ -105,12 +105,14 @@ func TestBacklogOfADefaultMemberFitsASmallPod(t *testing.T) {
 func TestBacklogKeepsConnectionsThatCannotBeReplaced(t *testing.T) {
 	w := compressedBacklog(each, 3*time.Second)
 	w.arrival = inBurst
-	w.refusing = true
 	w.bufferBytes = 64 * MiB
 	w.buffers = 1
 	w.busy = 60
-	if got, limit := drain(t, w), w.perBuffer+time.Second; got.Drain > limit {
-		t.Errorf("got %+v, want a drain of at most %v", got, limit)
+	limit := w.perBuffer + time.Second
+	for _, w.refusing = range []int{1, w.brokers} {
+		if got := drain(t, w); got.FailedDials == 0 || got.Drain > limit {
+			t.Errorf("%d brokers refuse: got %+v, want a failed dial and a drain of at most %v", w.refusing, got, limit)
+		}
 	}
 }
 

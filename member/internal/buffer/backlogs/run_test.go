@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -34,6 +36,7 @@ type result struct {
 	Blocked      int           // the most partitions that were reported as blocked by their fetches
 	Fetches      int
 	Dials        int
+	FailedDials  int
 	Calls        int
 	LargestCall  int
 	Transactions int
@@ -129,7 +132,8 @@ func serve(t *testing.T, w workload, logs []log) (*kafkatest.Cluster, *greynet.L
 	}
 	began := time.Now()
 	link := greynet.New(func(ctx context.Context, c *greynet.Conn) (greynet.Broker, error) {
-		if w.refusing && time.Since(began) >= idleTime {
+		refuses := slices.Contains(cluster.ListenAddrs()[:w.refusing], c.Address)
+		if refuses && time.Since(began) >= idleTime {
 			return nil, errors.New("too many connections")
 		}
 		conn, err := cluster.Dial(ctx, "tcp", c.Address)
@@ -295,6 +299,14 @@ func (r *run) finishLocked(partition int32, offset int64) {
 	r.left--
 	if r.left == 0 {
 		close(r.drained)
+	}
+}
+
+func (r *run) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if err != nil {
+		r.result.FailedDials++
 	}
 }
 
