@@ -15,8 +15,8 @@
 //   - [Inspector.Controller] finds the active controller.
 //   - [Inspector.Partitions] returns the leader and the replicas of each partition.
 //   - [Inspector.Brokers] lists the brokers.
-//   - [Inspector.Groups] lists the groups and their states.
-//   - [Inspector.DescribeGroups] returns a group's members and, with [GroupDetails], its leader and lag.
+//   - [Inspector.Groups] returns groups with their members and leader. Finding the leader can be slow.
+//   - [Inspector.DescribeGroups] can skip that search, or add the lag; see [GroupDetails].
 //   - [Inspector.Explain] diagnoses why a group keeps rebalancing or makes no progress.
 //   - [Inspector.Watch] streams elections and rebalances as they happen.
 //   - [Inspector.Predict] predicts the leaders after a broker fails.

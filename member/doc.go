@@ -151,9 +151,9 @@
 //   - A broker that is partitioned from its cluster keeps acknowledging
 //     heartbeats after the group has moved to another coordinator.
 //
-// If work must never overlap, pass the fencing token from [Term.FencingToken] to the
-// store that it writes to. [Term.Check] confirms leadership with the
-// coordinator.
+// If work must never overlap, the store that it writes to has to reject a former
+// leader's writes; [FencingToken] explains how. [Term.Check] confirms leadership
+// with the coordinator.
 //
 // # States
 //

@@ -65,8 +65,8 @@ func (m *Member) Run(ctx context.Context, handle Handler) error {
 //
 // After ctx is canceled, RunUntil returns within Config.StopTimeout (25 s by
 // default), even if handlers or brokers hang. Handler contexts inherit the
-// values of ctx but not its cancellation; the shutdown cancels them only after
-// Config.DrainTimeout.
+// values of ctx but not its cancellation; the shutdown cancels them after
+// Config.DrainTimeout, or earlier if StopTimeout requires it.
 //
 // RunUntil returns nil if ctx was canceled or the member was closed, all
 // handlers have returned, and the final commit has succeeded. Otherwise it
