@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -123,6 +124,21 @@ func failBetweenBatches(o *outbox) {
 	await(o.t, "six batches have failed", func() bool { return strings.Count(leader.output(o.t), "injected failure") >= 6 })
 	if got := o.leadFailures(leader) - before; got > 0 {
 		o.t.Errorf("Lead failed %d times while rows were leaving, want no failure", got)
+	}
+}
+
+// failEachDelete sets only a lower bound on the time, which holds on a slow machine too.
+func failEachDelete(o *outbox) {
+	o.startIdle()
+	o.db.exec(`CREATE SEQUENCE deletes;
+		CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'injected failure'; END $$;
+		CREATE TRIGGER fail BEFORE DELETE ON outbox FOR EACH STATEMENT WHEN (nextval('deletes') <= 4) EXECUTE FUNCTION fail()`)
+	began := time.Now()
+	o.startWriting()
+	await(o.t, "the fifth delete", func() bool { return o.db.number(`SELECT last_value FROM deletes`) >= 5 })
+	const backoff = (1 + 2 + 4 + 8) * time.Second
+	if got := time.Since(began); got < backoff {
+		o.t.Errorf("the relay published a batch five times in %s, want at least %s", got, backoff)
 	}
 }
 

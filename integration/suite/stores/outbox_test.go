@@ -41,6 +41,7 @@ func TestOutboxExample(t *testing.T) {
 		{"batches recover their size", false, recoverBatchSize},
 		{"oversized row", true, nameOversizedRow},
 		{"failures between batches", false, failBetweenBatches},
+		{"failing deletes", false, failEachDelete},
 		{"leader without a database", false, loseOnlyTheDatabase},
 	} {
 		t.Run(test.name, func(t *testing.T) {
