@@ -30,8 +30,7 @@ type Hook struct {
 
 	mu         sync.Mutex
 	brokers    map[int32]*broker
-	failure    blocked.TimedError // the last fetch without a response, which kgo retries without reporting it
-	partitions int                // that the member owns
+	partitions int // that the member owns
 
 	// batches has the time of each partition's last batch. It is nil unless the client skips aborted records.
 	batches map[kgox.TopicPartition]time.Time
@@ -126,7 +125,7 @@ func (h *Hook) fetchEnded(node int32, e2e kgo.BrokerE2E) {
 			b.fetchCanceled()
 		case err != nil:
 			b.fetchFailed(now, e2e.DurationE2E())
-			h.failure = blocked.TimedError{Err: fmt.Errorf("broker %d: %w", node, err), At: now}
+			b.failure = blocked.TimedError{Err: fmt.Errorf("broker %d: %w", node, err), At: now}
 		default:
 			b.fetchSucceeded(now, e2e.DurationE2E(), h.maxWait)
 			b.countResponse(now, h.partitions)
@@ -138,8 +137,13 @@ func (h *Hook) fetchEnded(node int32, e2e kgo.BrokerE2E) {
 func (h *Hook) facts(tp kgox.TopicPartition) blocked.Facts {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	facts := blocked.Facts{LastBatch: h.batches[tp], LastWire: h.failure, LastRefusal: h.refusals.Last()}
+	facts := blocked.Facts{LastBatch: h.batches[tp], LastRefusal: h.refusals.Last()}
 	for _, b := range h.brokers {
+		// A small response proves nothing, because only the large ones may time out.
+		hasRecovered := b.saturated.After(b.failure.At)
+		if !hasRecovered && b.failure.At.After(facts.LastWire.At) {
+			facts.LastWire = b.failure
+		}
 		if !b.saturated.IsZero() {
 			facts.Turns = append(facts.Turns, blocked.Turns{Saturated: b.saturated, Served: b.served})
 		}

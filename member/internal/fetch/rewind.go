@@ -116,7 +116,7 @@ func (f *Fetcher) canReconnectAll(ctx context.Context) bool {
 	defer cancel()
 	var tests sync.WaitGroup
 	for _, b := range f.cfg.Hook.snapshot() {
-		isServing := b.succeeded.After(b.failed) && time.Since(b.succeeded) < f.cfg.Hook.timeout
+		isServing := b.succeeded.After(b.failure.At) && time.Since(b.succeeded) < f.cfg.Hook.timeout
 		if !isServing {
 			continue
 		}

@@ -1,0 +1,33 @@
+package fetch
+
+import (
+	"errors"
+	"io"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+)
+
+func TestFailedFetchCountsUntilItsBrokerSendsAFullResponse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var h Hook
+		wantFailure := func(when string, want error) {
+			t.Helper()
+			if got := h.facts(kgox.TP("t", 0)).LastWire.Err; !errors.Is(got, want) {
+				t.Errorf("%s: got the failure %v, want %v", when, got, want)
+			}
+		}
+		h.fetchEnded(1, kgo.BrokerE2E{ReadErr: io.EOF})
+		time.Sleep(time.Second)
+		h.fetchEnded(1, kgo.BrokerE2E{})
+		wantFailure("after a small response", io.EOF)
+		h.update(2, (*broker).limitReached)
+		wantFailure("after a full response of another broker", io.EOF)
+		h.update(1, (*broker).limitReached)
+		wantFailure("after a full response", nil)
+	})
+}
