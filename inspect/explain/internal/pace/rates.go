@@ -16,7 +16,7 @@ func (p Partition) rates(t trend) (arriving, handled *float64) {
 		return p.Ends.rate(), p.handledOfBurst(t)
 	}
 	window := rateWindow
-	if len(p.Ends) > 0 {
+	if len(p.Ends) > 0 && t.recent().pausesBefore(p.Ends.last().At) {
 		window = max(window, p.Ends.last().At.Sub(p.Ends[0].At))
 	}
 	recent := t.covering(window)
@@ -36,6 +36,22 @@ func (p Partition) rates(t trend) (arriving, handled *float64) {
 }
 
 func (t trend) rates() (arriving, handled *float64) { return new(t.arriving()), new(t.handled()) }
+
+// pausesBefore reports whether the arrivals or the commits have paused between the start of t and a time. The rates of t
+// then depend on how many bursts it happens to include.
+func (t trend) pausesBefore(now time.Time) bool {
+	const pause = rateWindow / 3
+	last := t[0]
+	for _, next := range t {
+		if next.at.Sub(last.at) > pause {
+			return true
+		}
+		if next.end > last.end {
+			last = next
+		}
+	}
+	return now.Sub(last.at) > pause
+}
 
 func areSimilar(a, b float64) bool { return max(a, b) <= similarRates*min(a, b) }
 

@@ -52,6 +52,18 @@ func TestRatesOfEvenTrafficNeedOnlyAShortPoll(t *testing.T) {
 	}
 }
 
+func TestRatesOfContinuousTrafficAreRecentDuringLongPolling(t *testing.T) {
+	p := Partition{StallAfter: time.Minute}
+	for s := range int64(121) {
+		p.Committed = 10*s + 90*max(s-80, 0)
+		p.Ends = append(p.Ends, Point{at(s), p.Committed})
+		p.Commits = append(p.Commits, Point{at(s), p.Committed})
+	}
+	if r := Measure(p); *r.Arriving != 100 || *r.Handled != 100 {
+		t.Errorf("got %.0f/s arriving and %.0f/s handled, want the 100/s of the last 40 s", *r.Arriving, *r.Handled)
+	}
+}
+
 func TestRatesShowThatABurstIsNotHandledYet(t *testing.T) {
 	burst := func(s int64) int64 { return 1000 * (s / 597) }
 	p := observe(5, burst, func(s int64) int64 { return 50 * (s / 600) })
