@@ -138,6 +138,14 @@ func (c *costRun) run(handler func(*member.Member) member.Handler) {
 // search returns the most writes that it takes to find one record.
 func (c *costRun) search() int { return 2 * bits.Len(uint(c.records)) }
 
+func (c *costRun) mostBadInAPartition() int {
+	counts := make([]int, c.partitions)
+	for row := range c.bad {
+		counts[row%c.partitions]++
+	}
+	return slices.Max(counts)
+}
+
 // wantStored checks that each good record was stored, at most that often.
 func (c *costRun) wantStored(times int) {
 	for row := range c.records {
@@ -205,7 +213,8 @@ func TestFailureCostOfASink(t *testing.T) {
 		case 1:
 			handler = member.Each(func(ctx context.Context, r *kgo.Record) error { return sink(ctx, []*kgo.Record{r}) })
 		case 2: // the member cannot tell which of these records are written, and searches again
-			searches, times = 2, 2
+			searches = 2
+			times = 1 + c.mostBadInAPartition()
 			handler = func(ctx context.Context, records []*kgo.Record) error {
 				slices.Reverse(records)
 				return sink(ctx, records)
@@ -217,6 +226,7 @@ func TestFailureCostOfASink(t *testing.T) {
 		limit := usualWrites + len(c.bad)*(searches*c.search()+costAttempts)
 		if c.outageAfter > 0 { // each failed write is made again afterwards
 			limit += searches*c.search() + 2*outageWrites
+			limit += c.partitions // during long delays, the sink tries each partition once
 		}
 		c.wantWrites(limit)
 	})
