@@ -19,7 +19,8 @@ func TestTenTimesTheMembersTakeTenTimesTheWork(t *testing.T) {
 	for _, args := range [][]string{
 		{"group", "describe", "group-0", "--partitions"},
 		{"group", "explain", "group-0", "--for", "3s"},
-		{"watch", "groups", "group-0", "--for", "30s"},
+		// Both sizes need the same number of polls, so no rate limit applies, and the watch ends between two polls.
+		{"watch", "groups", "group-0", "--for", "29.3s", "--rate", "1000"},
 	} {
 		t.Run(args[1], func(t *testing.T) {
 			growthtest.TenTimes(t, 10, 20, func(t *testing.T, members int, work *growthtest.Work) {
