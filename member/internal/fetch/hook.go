@@ -139,9 +139,7 @@ func (h *Hook) facts(tp kgox.TopicPartition) blocked.Facts {
 	defer h.mu.Unlock()
 	facts := blocked.Facts{LastBatch: h.batches[tp], LastRefusal: h.refusals.Last()}
 	for _, b := range h.brokers {
-		// A small response proves nothing, because only the large ones may time out.
-		hasRecovered := b.saturated.After(b.failure.At)
-		if !hasRecovered && b.failure.At.After(facts.LastWire.At) {
+		if b.isFailing(time.Now()) && b.failure.At.After(facts.LastWire.At) {
 			facts.LastWire = b.failure
 		}
 		if !b.saturated.IsZero() {

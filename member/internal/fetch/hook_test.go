@@ -29,5 +29,11 @@ func TestFailedFetchCountsUntilItsBrokerSendsAFullResponse(t *testing.T) {
 		wantFailure("after a full response of another broker", io.EOF)
 		h.update(1, (*broker).limitReached)
 		wantFailure("after a full response", nil)
+
+		time.Sleep(time.Second)
+		h.fetchEnded(1, kgo.BrokerE2E{ReadErr: io.EOF})
+		wantFailure("before kgo has retried", nil)
+		time.Sleep(5 * time.Second)
+		wantFailure("without a further response", io.EOF)
 	})
 }
