@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -20,7 +21,7 @@ type commitLedger struct {
 	t *T
 
 	// allowed reports whether a host may rewind another host's commit of a partition. If nil, none may.
-	allowed func(on, who, other string) bool
+	allowed func(on, who, other string, otherAt time.Time) bool
 
 	// onCommit, if set, is called for each offset that a member commits.
 	onCommit func(host, topic string, partition int32, offset int64)
@@ -36,7 +37,8 @@ type handledPartition struct {
 	below     int64          // all earlier offsets were handled
 	committed int64
 	by        string
-	seekers   []string // hosts that called Seek, and may rewind until another host commits
+	at        time.Time // of that commit
+	seekers   []string  // hosts that called Seek, and may rewind until another host commits
 }
 
 // CheckCommits fails the scenario if a member commits a record that was not handled. Call it before members start.
@@ -123,12 +125,13 @@ func (l *commitLedger) commit(host, group, topic string, partition int32, offset
 	}
 	switch {
 	case offset >= p.committed || host == p.by || slices.Contains(p.seekers, host):
-	case l.allowed != nil && l.allowed(partitionName(group, topic, partition), host, p.by):
+	case l.allowed != nil && l.allowed(partitionName(group, topic, partition), host, p.by, p.at):
 		l.excused++
 	default:
 		l.t.Errorf("%s committed offset %d of %s-%d, want at least %d, which %s committed", host, offset, topic, partition, p.committed, p.by)
 	}
 	p.committed, p.by = offset, host
+	p.at = time.Now()
 	p.seekers = slices.DeleteFunc(p.seekers, func(seeker string) bool { return seeker != host })
 }
 

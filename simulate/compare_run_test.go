@@ -67,7 +67,7 @@ type comparedProcess struct {
 func (r *comparedRun) play(phase uint64) score {
 	r.seats, r.seen = map[int]*comparedProcess{}, map[[2]int64]bool{}
 	r.c.CheckCommits()
-	r.c.ledger.allowed = func(string, string, string) bool { return r.rewinds }
+	r.c.ledger.allowed = func(string, string, string, time.Time) bool { return r.rewinds }
 	for partition := range int32(comparedPartitions) {
 		leader := partition % brokers
 		if r.dedicated {

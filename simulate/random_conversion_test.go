@@ -122,15 +122,18 @@ func (v *conversions) commitsWindow() time.Duration {
 	return v.ownersWindow() + 2*drain
 }
 
-// mayShare reports whether a conversion within the window may have given who's partition to successor.
-func (v *conversions) mayShare(window time.Duration, partition, who, successor string) bool {
+// mayShare reports whether a conversion in the window before now may have given who's partition to successor.
+func (v *conversions) mayShare(now time.Time, window time.Duration, partition, who, successor string) bool {
 	v.c.mu.Lock()
 	times := append(make([]time.Time, 1), v.c.converted...) // so that each has a predecessor
 	v.c.mu.Unlock()
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	// A later conversion does not end the overlap that an earlier one has caused.
-	for i := len(times) - 1; i > 0 && time.Since(times[i]) < window; i-- {
+	for i := len(times) - 1; i > 0 && now.Sub(times[i]) < window; i-- {
+		if times[i].After(now) {
+			continue
+		}
 		before := func(at time.Time) bool { return !at.IsZero() && at.Before(times[i]) }
 		wasClassic := before(v.classic[who].first) || before(v.classic[successor].last)
 		if wasClassic && v.wasRevokingLocked(partition, times[i-1], times[i]) {
@@ -142,7 +145,7 @@ func (v *conversions) mayShare(window time.Duration, partition, who, successor s
 
 // overlap returns how long a member may still handle a partition after its successor started.
 func (v *conversions) overlap(partition, who, successor string) time.Duration {
-	if v.mayShare(v.ownersWindow(), partition, who, successor) {
+	if v.mayShare(time.Now(), v.ownersWindow(), partition, who, successor) {
 		return v.session + longestWork
 	}
 	return 0
@@ -153,8 +156,11 @@ func (v *conversions) bothOwn(partition, who, other string) bool {
 	return v.overlap(partition, who, other) > 0 || v.overlap(partition, other, who) > 0
 }
 
-// rewind reports whether a member may commit below the offset of another: either may commit last.
-func (v *conversions) rewind(partition, who, other string) bool {
+// rewind reports whether a member may commit below the offset of another: either may commit last. If the other
+// was the earlier owner, the time of its commit decides, because an outage can delay the first commit of its successor.
+func (v *conversions) rewind(partition, who, other string, otherAt time.Time) bool {
 	window := v.commitsWindow()
-	return v.mayShare(window, partition, who, other) || v.mayShare(window, partition, other, who)
+	now := time.Now()
+	crossesNow := v.mayShare(now, window, partition, who, other) || v.mayShare(now, window, partition, other, who)
+	return crossesNow || v.mayShare(otherAt, window, partition, other, who)
 }
