@@ -118,8 +118,8 @@
 // In that time, a classic member from before the conversion may overlap with another member, for at most a session
 // timeout plus one handler call. Commits may go backward ("rewinds"), and fencing tokens may fail to increase. The
 // output counts these violations as "excused", with one overlap per handler call. EVENTS=1 logs each overlap.
-// Rewinds are excused for another 2 × DrainTimeout, the time limit of the classic member's final commit. The next
-// commit may overwrite that one at any time, because the successor has read its offset earlier.
+// Rewinds are excused for another 2 × DrainTimeout, the time limit of the classic member's final commit. After that,
+// a successor may overwrite the final commit only if it last read the offset between the conversion and that commit.
 //
 // If the earlier of two such owners has overwritten the later one's token, the next owner cannot know that token. Each
 // handler's Start may then get one stale token, which must still exceed the token in Kafka. Start returns

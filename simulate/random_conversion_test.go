@@ -5,6 +5,7 @@ package simulate
 import (
 	"slices"
 	"sync"
+	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -24,6 +25,17 @@ type conversions struct {
 	mu      sync.Mutex
 	classic map[string]assignments // by host
 	synced  []leaderSync           // in the order of their responses
+	reads   []offsetRead           // in the order of their responses
+}
+
+// An offsetRead is one partition of a successful OffsetFetch.
+type offsetRead struct {
+	host, partition string
+	arrived         time.Time
+}
+
+func newConversions(c *Cluster, pace pace) *conversions {
+	return &conversions{c: c, pace: pace, classic: map[string]assignments{}}
 }
 
 // A leaderSync is the SyncGroup request of a leader. One that failed may still have been stored.
@@ -66,6 +78,47 @@ func (v *conversions) observe(e exchange) {
 		}
 	}
 	v.add(s)
+}
+
+// observeRead records which committed offsets a host has read.
+func (v *conversions) observeRead(e exchange) {
+	if e.key() != kmsg.OffsetFetch {
+		return
+	}
+	_, response, err := e.decode()
+	if err != nil {
+		v.c.t.Fatalf("%s: %v", e.host, err)
+	}
+	for _, group := range response.(*kmsg.OffsetFetchResponse).Groups {
+		for _, topic := range group.Topics {
+			name := topic.Topic
+			if name == "" {
+				name = v.c.topicName(topic.TopicID)
+			}
+			for _, p := range topic.Partitions {
+				if group.ErrorCode == 0 && p.ErrorCode == 0 {
+					v.read(offsetRead{e.host, partitionName(group.Group, name, p.Partition), e.arrived})
+				}
+			}
+		}
+	}
+}
+
+func (v *conversions) read(r offsetRead) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.reads = append(v.reads, r)
+}
+
+func (v *conversions) lastRead(host, partition string) time.Time {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for _, r := range slices.Backward(v.reads) {
+		if r.host == host && r.partition == partition {
+			return r.arrived
+		}
+	}
+	return time.Time{}
 }
 
 func (v *conversions) add(s leaderSync) {
@@ -156,11 +209,37 @@ func (v *conversions) bothOwn(partition, who, other string) bool {
 	return v.overlap(partition, who, other) > 0 || v.overlap(partition, other, who) > 0
 }
 
-// rewind reports whether a member may commit below the offset of another: either may commit last. If the other
-// was the earlier owner, the time of its commit decides, because an outage can delay the first commit of its successor.
+// rewind reports whether a member may commit below the offset of another: either may commit last.
 func (v *conversions) rewind(partition, who, other string, otherAt time.Time) bool {
 	window := v.commitsWindow()
 	now := time.Now()
-	crossesNow := v.mayShare(now, window, partition, who, other) || v.mayShare(now, window, partition, other, who)
-	return crossesNow || v.mayShare(otherAt, window, partition, other, who)
+	if v.mayShare(now, window, partition, who, other) || v.mayShare(now, window, partition, other, who) {
+		return true
+	}
+	// An outage can delay the successor's commit beyond the window.
+	inWindow := func(at time.Time) bool { return v.mayShare(at, window, partition, other, who) }
+	readAt := v.lastRead(who, partition)
+	return readAt.Before(otherAt) && inWindow(readAt) && inWindow(otherAt)
+}
+
+func TestConversionExcusesALateRewindOnlyAfterAnEarlierRead(t *testing.T) {
+	converted := time.Now().Add(-time.Hour)
+	second := func(n time.Duration) time.Time { return converted.Add(n * time.Second) }
+	for name, tc := range map[string]struct {
+		read, overwritten time.Time
+		want              bool
+	}{
+		"read before the commit":     {second(1), second(2), true},
+		"read after the commit":      {second(3), second(2), false},
+		"read before the conversion": {second(-1), second(2), false},
+		"never read":                 {time.Time{}, second(2), false},
+		"commit after the window":    {second(1), second(36), false},
+	} {
+		v := newConversions(&Cluster{converted: []time.Time{converted}}, pace{session: 10 * time.Second, rebalance: 30 * time.Second})
+		v.classic["owner"] = assignments{first: second(-9), last: second(-9)}
+		v.read(offsetRead{"successor", "p", tc.read})
+		if got := v.rewind("p", "successor", "owner", tc.overwritten); got != tc.want {
+			t.Errorf("%s: got %t, want %t", name, got, tc.want)
+		}
+	}
 }

@@ -94,6 +94,7 @@ func (w *randomRun) observe(e exchange) {
 	w.health.observe(e)
 	if w.mixed {
 		w.conversions.observe(e)
+		w.conversions.observeRead(e)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -156,7 +156,7 @@ func TestRandomizedRun(t *testing.T) {
 			pace: pace, t: t, c: c, workload: load, selection: selected, health: newLeaderHealth(c, pace),
 			random: rand.New(rand.NewPCG(*seed, 0)), styles: rand.New(rand.NewPCG(*seed, 2)), reactions: rand.New(rand.NewPCG(*seed, 11)),
 			noticed: map[string]int32{}, timedOut: map[string]bool{}, offsets: offsetStore{next: map[place]int64{}},
-			conversions: &conversions{c: c, pace: pace, classic: map[string]assignments{}},
+			conversions: newConversions(c, pace),
 		}
 		c.onResponse = w.observe
 		if load.scrambles {
