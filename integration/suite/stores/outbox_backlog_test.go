@@ -113,13 +113,18 @@ func nameOversizedRow(o *outbox) {
 	o.db.exec(fmt.Sprintf(`DELETE FROM outbox WHERE id = %d; DELETE FROM inserted WHERE id = %[1]d`, oversized))
 }
 
+// failDeletesWhen takes an SQL condition, which can count the statements with the sequence "deletes".
+func (o *outbox) failDeletesWhen(condition string) {
+	o.db.exec(`CREATE SEQUENCE deletes;
+		CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'injected failure'; END $$;
+		CREATE TRIGGER fail BEFORE DELETE ON outbox FOR EACH STATEMENT WHEN (` + condition + `) EXECUTE FUNCTION fail()`)
+}
+
 // failBetweenBatches makes every second delete fail.
 func failBetweenBatches(o *outbox) {
 	leader := o.startIdle()
 	before := o.leadFailures(leader)
-	o.db.exec(`CREATE SEQUENCE deletes;
-		CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'injected failure'; END $$;
-		CREATE TRIGGER fail BEFORE DELETE ON outbox FOR EACH STATEMENT WHEN (nextval('deletes') % 2 = 0) EXECUTE FUNCTION fail()`)
+	o.failDeletesWhen("nextval('deletes') % 2 = 0")
 	o.startWriting()
 	await(o.t, "six batches have failed", func() bool { return strings.Count(leader.output(o.t), "injected failure") >= 6 })
 	if got := o.leadFailures(leader) - before; got > 0 {
@@ -130,9 +135,7 @@ func failBetweenBatches(o *outbox) {
 // failEachDelete sets only a lower bound on the time, which holds on a slow machine too.
 func failEachDelete(o *outbox) {
 	o.startIdle()
-	o.db.exec(`CREATE SEQUENCE deletes;
-		CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'injected failure'; END $$;
-		CREATE TRIGGER fail BEFORE DELETE ON outbox FOR EACH STATEMENT WHEN (nextval('deletes') <= 4) EXECUTE FUNCTION fail()`)
+	o.failDeletesWhen("nextval('deletes') <= 4")
 	began := time.Now()
 	o.startWriting()
 	await(o.t, "the fifth delete", func() bool { return o.db.number(`SELECT last_value FROM deletes`) >= 5 })
