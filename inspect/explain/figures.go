@@ -15,8 +15,8 @@ import (
 type Progress struct {
 	// Arriving and Handled are the offsets that were recently written and committed, per second. Each
 	// is nil unless it was measured in all partitions. They usually cover the polling period, or its last 30 seconds
-	// if traffic is continuous. In a partition that advances, with lag or uneven traffic, they
-	// cover about 30 seconds or more if its history is known.
+	// if traffic is continuous and commits are at most 10 seconds apart. In a partition that advances, with lag or
+	// uneven traffic, they cover about 30 seconds or more if its history is known.
 	Arriving *float64 `json:"arrivingPerSecond"`
 	Handled  *float64 `json:"handledPerSecond"`
 	// Lag is the total lag in offsets of the partitions in which records wait.
