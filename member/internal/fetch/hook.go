@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -24,15 +25,16 @@ type Hook struct {
 	refusals sideclient.RefusalHook
 
 	// Set by attach, with mu held.
-	maxWait time.Duration // kgo.FetchMaxWait
-	timeout time.Duration // a little after kgo's for a fetch, so that the hook sees the failure
-	changed chan struct{} // capacity 1: a broker was updated
+	maxWait      time.Duration // kgo.FetchMaxWait
+	timeout      time.Duration // a little after kgo's for a fetch, so that the hook sees the failure
+	changed      chan struct{} // capacity 1: a broker was updated
+	skipsAborted atomic.Bool
 
 	mu         sync.Mutex
 	brokers    map[int32]*broker
 	partitions int // that the member owns
 
-	// batches has the time of each partition's last batch. It is nil unless the client skips aborted records.
+	// batches has the time of each partition's last batch, if the client skips aborted records.
 	batches map[kgox.TopicPartition]time.Time
 }
 
@@ -49,9 +51,8 @@ func (h *Hook) attach(client *kgo.Client, queues *buffer.Buffer) {
 	h.maxWait = kgox.Value[time.Duration](client, kgo.FetchMaxWait)
 	h.timeout = h.maxWait + kgox.Value[time.Duration](client, kgo.RequestTimeoutOverhead) + pollAllowance
 	h.changed = make(chan struct{}, 1)
-	if kgox.IsolationOf(client) == kgox.ReadCommitted {
-		h.batches = make(map[kgox.TopicPartition]time.Time)
-	}
+	h.batches = make(map[kgox.TopicPartition]time.Time)
+	h.skipsAborted.Store(kgox.IsolationOf(client) == kgox.ReadCommitted)
 }
 
 // update calls change with the lock held.
@@ -87,11 +88,12 @@ func (h *Hook) OnBrokerWrite(to kgo.BrokerMetadata, key int16, _ int, _, _ time.
 }
 
 // OnBrokerRead implements kgo.HookBrokerRead.
-func (h *Hook) OnBrokerRead(from kgo.BrokerMetadata, key int16, bytes int, _, took time.Duration, _ error) {
+func (h *Hook) OnBrokerRead(from kgo.BrokerMetadata, key int16, bytes int, _, took time.Duration, err error) {
 	if kmsg.Key(key) != kmsg.Fetch {
 		return
 	}
-	if full := h.sizes.ObserveResponse(bytes, took); full {
+	full := h.sizes.ObserveResponse(bytes, took)
+	if full && err == nil { // a truncated response has served no partition
 		h.update(from.NodeID, (*broker).limitReached)
 	}
 }
@@ -101,11 +103,12 @@ func (h *Hook) OnFetchBatchRead(from kgo.BrokerMetadata, topic string, partition
 	if oversized := h.sizes.ObserveBatch(batch); oversized {
 		h.update(from.NodeID, (*broker).limitReached)
 	}
+	if !h.skipsAborted.Load() || batch.NumRecords == 0 { // a batch before the fetch offset has no records
+		return
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.batches != nil && batch.NumRecords > 0 { // a batch before the fetch offset has none
-		h.batches[kgox.TP(topic, partition)] = time.Now()
-	}
+	h.batches[kgox.TP(topic, partition)] = time.Now()
 }
 
 // OnBrokerE2E implements kgo.HookBrokerE2E.
