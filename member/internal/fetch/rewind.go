@@ -2,6 +2,8 @@ package fetch
 
 import (
 	"context"
+	"fmt"
+	"log/slog"
 	"sync"
 	"time"
 
@@ -101,33 +103,41 @@ func (f *Fetcher) requestRenewal(p Partition) {
 // serveRenewal drops the request if a connection could not be replaced. Each waiting partition is then fetched
 // once more with its outdated limit.
 func (f *Fetcher) serveRenewal(ctx context.Context) {
-	reconnects := f.canReconnectAll(ctx)
+	err := f.testConnections(ctx)
 	f.polls.between(func() {
-		if reconnects {
+		if err == nil {
 			f.renew(*f.renewal)
 		}
 		f.renewal = nil
 	})
+	if err == nil || ctx.Err() != nil {
+		return
+	}
+	f.renewalWarning.Do(func() {
+		f.cfg.Events.Warn("cannot lower the fetch limits at once, so a backlog may use more memory; check the broker's connection limits and the credentials",
+			slog.Any("err", err))
+	})
 }
 
-// canReconnectAll tests a new connection to each broker whose fetches succeed. Each has its own connection limit.
-func (f *Fetcher) canReconnectAll(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, reconnectTimeout)
+// testConnections opens a connection to each broker whose fetches succeed. Each has its own connection limit.
+func (f *Fetcher) testConnections(ctx context.Context) error {
+	result, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	ctx, cancel := context.WithTimeout(result, reconnectTimeout)
 	defer cancel()
 	var tests sync.WaitGroup
-	for _, b := range f.cfg.Hook.snapshot() {
-		isServing := b.succeeded.After(b.failure.At) && time.Since(b.succeeded) < f.cfg.Hook.timeout
-		if !isServing {
+	for node, b := range f.cfg.Hook.snapshot() {
+		if !b.isServing(time.Now(), f.cfg.Hook.timeout) {
 			continue
 		}
 		tests.Go(func() {
 			if !f.cfg.Channel.Accepts(ctx, b.metadata) {
-				cancel()
+				fail(fmt.Errorf("broker %d did not accept a new connection within %s", node, reconnectTimeout))
 			}
 		})
 	}
 	tests.Wait()
-	return ctx.Err() == nil
+	return context.Cause(result)
 }
 
 // renew starts new fetch sessions without moving a partition. After a leader change or a revocation, kgo does that itself.

@@ -1,6 +1,8 @@
 package fetch
 
 import (
+	"log/slog"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -10,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/member/internal/events"
 )
 
 // The partition has neither queued records nor a backlog, and its record was written under an earlier leader.
@@ -44,6 +47,28 @@ func TestRenewalStartsANewSessionUnlessTheLeaderHasChanged(t *testing.T) {
 			time.Sleep(time.Minute)
 			if repeated := client.BufferedFetchRecords(); renewed.Load() == leaderChanged || repeated > 0 {
 				t.Errorf("got a new session: %t, and %d repeated records; want %t and 0", renewed.Load(), repeated, !leaderChanged)
+			}
+		})
+	}
+}
+
+func TestRenewalWarnsOnceIfABrokerRefusesConnections(t *testing.T) {
+	for _, responded := range []bool{false, true} {
+		kafkatest.InVirtualTime(t, func(t *testing.T) {
+			f := newFetcher(kafkatest.NewCluster(t).NewClient(t))
+			var log strings.Builder
+			f.cfg.Events = events.New(events.Config{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+			refusing := kgo.BrokerMetadata{NodeID: 9, Host: "127.0.0.1", Port: 1}
+			f.cfg.Hook.OnBrokerWrite(refusing, int16(kmsg.Fetch), 0, 0, 0, nil)
+			if responded {
+				f.cfg.Hook.fetchEnded(refusing.NodeID, kgo.BrokerE2E{})
+			}
+			for range 2 {
+				f.requestRenewal(&fakePartition{cursor: NewCursor()})
+				f.serveRenewal(t.Context())
+			}
+			if got := log.String(); strings.Count(got, "broker 9 ") != 1 {
+				t.Errorf("the first fetch has returned: %t; got the log %q, want one warning about broker 9", responded, got)
 			}
 		})
 	}

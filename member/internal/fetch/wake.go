@@ -31,8 +31,8 @@ func worthCanceling(brokers map[int32]broker, node int32, assigned time.Time, ma
 	hasPartition := leader.sent.After(assigned) && leader.sent.After(leader.validated)
 	var left time.Duration
 	switch {
-	case !leader.failed.Before(assigned):
-		left = maxWait - time.Since(leader.failed)
+	case !leader.backoffFrom.Before(assigned):
+		left = maxWait - time.Since(leader.backoffFrom)
 	case leader.isFetching() && !hasPartition:
 		left = maxWait - time.Since(leader.sent)
 	default:
