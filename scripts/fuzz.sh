@@ -19,7 +19,9 @@ source scripts/functions.sh
 
 # Go's fuzzing engine sometimes reports the end of FUZZTIME as a failure, with no failing input.
 only_ran_out() {
-  [ "$(sed '1,/^--- FAIL/d' "$output")" = $'    context deadline exceeded\nFAIL' ] && echo 'no input failed: the time was up'
+  local reason
+  reason=$(sed -n '/^--- FAIL/,$p' "$output" | tail -n +2)
+  [ "$reason" = $'    context deadline exceeded\nFAIL' ] && echo 'no input failed: the time was up'
 }
 
 random_tests='range randomtest[.]Cases[(]' fuzz_targets='^func Fuzz'
