@@ -307,9 +307,12 @@ func (a *Actor) request(ctx context.Context, kind Kind, rows []*Election) error 
 	if kind.unclean {
 		req.ElectionType = 1
 	}
-	if deadline, ok := ctx.Deadline(); ok {
-		req.TimeoutMillis = int32(max(1, time.Until(deadline).Milliseconds()))
-	}
+	// A ZooKeeper-based controller can hold a successful result until the request's timeout
+	// (DelayedElectLeader), so that timeout must end before ours.
+	began := time.Now()
+	deadline, _ := ctx.Deadline()
+	brokerTimeout := (deadline.Sub(began) * 9 / 10).Truncate(time.Millisecond)
+	req.TimeoutMillis = int32(max(1, brokerTimeout.Milliseconds()))
 	byPartition := make(map[predict.TopicPartition]*Election, len(rows))
 	topics := map[string]int{}
 	for _, row := range rows {
@@ -328,6 +331,9 @@ func (a *Actor) request(ctx context.Context, kind Kind, rows []*Election) error 
 	if err != nil {
 		return err
 	}
+	if reportsTimeout(resp) && time.Since(began) >= brokerTimeout {
+		return context.DeadlineExceeded
+	}
 	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
 		return err
 	}
@@ -344,6 +350,17 @@ func (a *Actor) request(ctx context.Context, kind Kind, rows []*Election) error 
 		}
 	}
 	return nil
+}
+
+func reportsTimeout(resp *kmsg.ElectLeadersResponse) bool {
+	for _, topic := range resp.Topics {
+		for _, p := range topic.Partitions {
+			if p.ErrorCode == kerr.RequestTimedOut.Code {
+				return true
+			}
+		}
+	}
+	return resp.ErrorCode == kerr.RequestTimedOut.Code
 }
 
 // observe waits until metadata shows the new leaders, and stores them in rows.

@@ -337,3 +337,43 @@ func TestUncleanElectionIsRejectedOnOldBrokers(t *testing.T) {
 		}
 	})
 }
+
+// holdUntilTimeout delays a response by the request's timeout and a round trip.
+func holdUntilTimeout(req *kmsg.ElectLeadersRequest) {
+	time.Sleep(time.Duration(req.TimeoutMillis+100) * time.Millisecond)
+}
+
+func TestElectReadsAResultThatIsHeldUntilTheRequestTimeout(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		actor, _ := newCluster(t, func(req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeadersResponse) {
+			holdUntilTimeout(req)
+			grant(req, resp)
+		})
+		answer, err := actor.Elect(within(t, time.Minute), act.Preferred(), orders(0)...)
+		if err != nil || answer.Data[0].Result != predict.ElectionDone {
+			t.Errorf("got %v and %+v, want a completed election", err, answer.Data)
+		}
+		time.Sleep(time.Second) // for the broker to finish
+	})
+}
+
+func TestElectReportsAnUnknownOutcomeAfterTheRequestTimeout(t *testing.T) {
+	for _, perPartition := range []bool{false, true} {
+		kafkatest.InVirtualTime(t, func(t *testing.T) {
+			actor, _ := newCluster(t, func(req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeadersResponse) {
+				holdUntilTimeout(req)
+				grant(req, resp)
+				if perPartition {
+					resp.Topics[0].Partitions[0].ErrorCode = kerr.RequestTimedOut.Code
+				} else {
+					resp.ErrorCode = kerr.RequestTimedOut.Code
+				}
+			})
+			answer, err := actor.Elect(within(t, time.Minute), act.Preferred(), orders(0)...)
+			if !errors.Is(err, context.DeadlineExceeded) || answer.Errors[0].Code != inspect.CodeTimeout || answer.Data[0].Result != act.ResultUnknown {
+				t.Errorf("per partition: %t; got %v and %+v, want a timeout and an unknown outcome", perPartition, err, answer)
+			}
+			time.Sleep(time.Second) // for the broker to finish
+		})
+	}
+}
