@@ -51,7 +51,7 @@ flags=(-test.run 'TestRandomizedRun$' -hours "${HOURS:-1}" -timeouts "${TIMEOUTS
 [[ "${FAULTS:-all}" = all ]] || flags+=(-faults "$FAULTS")
 source "$(dirname "$0")/seeds.sh"
 # The tests of the allowances exist only in this build.
-"$work/run" -test.run '^TestConversionExcuses' || code=1
+GROUPKIT_SIMULATE=$built "$work/run" -test.run '^TestConversionExcuses' || code=1
 
 awk -v seconds=$(($(date +%s) - began)) '
   function number(what) { return match($0, "[0-9.]+ " what) ? substr($0, RSTART) + 0 : 0 }
