@@ -119,7 +119,7 @@ func (f *Fetcher) serveRenewal(ctx context.Context) {
 	})
 }
 
-// testConnections opens a connection to each broker whose fetches succeed. Each has its own connection limit.
+// testConnections opens a connection to each broker that serves fetches. Each has its own connection limit.
 func (f *Fetcher) testConnections(ctx context.Context) error {
 	result, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
@@ -132,7 +132,7 @@ func (f *Fetcher) testConnections(ctx context.Context) error {
 		}
 		tests.Go(func() {
 			if !f.cfg.Channel.Accepts(ctx, b.metadata) {
-				fail(fmt.Errorf("broker %d did not accept a new connection within %s", node, reconnectTimeout))
+				fail(fmt.Errorf("broker %d refused a new connection, or did not complete it within %s", node, reconnectTimeout))
 			}
 		})
 	}
