@@ -123,6 +123,8 @@ const (
 	// electionTimeout separately bounds the request and the wait for the new
 	// leaders to appear in metadata.
 	electionTimeout = 30 * time.Second
+	// responseMargin is how long the client waits for a response after the controller's timeout.
+	responseMargin = 4 * time.Second
 )
 
 // Preview predicts the election for the given partitions, or for all partitions if none is given,
@@ -300,7 +302,7 @@ func (a *Actor) onlyPreferred(ctx context.Context) bool {
 
 // request sends ElectLeaders and stores the results in rows.
 func (a *Actor) request(ctx context.Context, kind Kind, rows []*Election) error {
-	ctx, cancel := withTimeout(ctx, electionTimeout)
+	ctx, cancel := withTimeout(ctx, electionTimeout+responseMargin)
 	defer cancel()
 	req := kmsg.NewPtrElectLeadersRequest()
 	req.ElectionType = 0
@@ -311,7 +313,7 @@ func (a *Actor) request(ctx context.Context, kind Kind, rows []*Election) error 
 	// (DelayedElectLeader), so that timeout must end before ours.
 	began := time.Now()
 	deadline, _ := ctx.Deadline()
-	brokerTimeout := (deadline.Sub(began) * 9 / 10).Truncate(time.Millisecond)
+	brokerTimeout := min(electionTimeout, deadline.Sub(began)*9/10).Truncate(time.Millisecond)
 	req.TimeoutMillis = int32(max(1, brokerTimeout.Milliseconds()))
 	byPartition := make(map[predict.TopicPartition]*Election, len(rows))
 	topics := map[string]int{}

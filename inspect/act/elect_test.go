@@ -377,3 +377,18 @@ func TestElectReportsAnUnknownOutcomeAfterTheRequestTimeout(t *testing.T) {
 		})
 	}
 }
+
+func TestElectGivesTheControllerThirtySeconds(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		actor, _ := newCluster(t, func(req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeadersResponse) {
+			if req.TimeoutMillis != 30_000 {
+				t.Errorf("got a request timeout of %d ms, want 30000", req.TimeoutMillis)
+			}
+			grant(req, resp)
+		})
+		answer, err := actor.Elect(within(t, time.Minute), act.Preferred(), orders(0)...)
+		if err != nil || !answer.Data[0].Done {
+			t.Errorf("got %v and %+v, want a completed election", err, answer.Data)
+		}
+	})
+}
