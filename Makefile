@@ -89,9 +89,9 @@ unit: unit-root unit-samples unit-others ## the tests of all modules that need n
 # The libraries and groupctl, whose tests `make test` runs.
 PRODUCT := ./assign/... ./cmd/... ./inspect/... ./internal/... ./member/...
 
-# Packages start in the order in which they are named, and member/scenarios takes longest.
+# Packages start in the order in which they are named, so slow ones that would otherwise start last are named first.
 unit-root:
-	@scripts/gotest.sh $(UNIT) $(SIZE) ./member/scenarios $(PRODUCT)
+	@scripts/gotest.sh $(UNIT) $(SIZE) ./member/scenarios ./member/released $(PRODUCT)
 
 # The tests of the manual, the examples and the alert rules build programs or download promtool, which would slow down
 # a first `make test`. This target takes every package outside PRODUCT, so that CI cannot miss a new folder.

@@ -80,7 +80,7 @@ func TestRacksFirstIsNoWorseThanBalanced(t *testing.T) {
 }
 
 func TestRacksFirstConvergesWithinMaxMoves(t *testing.T) {
-	for r := range randomtest.Cases(t, 200) {
+	for r := range randomtest.Cases(t, randomtest.Size(50, 200)) {
 		g := randomFleet(r)
 		b := assign.Balanced{RacksFirst: true, IgnoreTopics: chance(r, 2)}
 		unlimited := mustAssign(t, b, g)

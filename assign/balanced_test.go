@@ -284,7 +284,7 @@ func largeGroup(skew float64) assign.Group {
 // With equal subscriptions, weights and capacities, a leave moves only the leaving member's
 // partitions, and a join moves partitions only to the new member.
 func TestPlansByCountAreMonotone(t *testing.T) {
-	for r := range randomtest.Cases(t, 400) {
+	for r := range randomtest.Cases(t, randomtest.Size(100, 400)) {
 		var g assign.Group
 		var names []string
 		for n := range 1 + r.IntN(4) {

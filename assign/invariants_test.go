@@ -68,7 +68,7 @@ func TestAssignorContract(t *testing.T) {
 // The built-in assignors promise more than the contract, and accept groups that no leader produces.
 func TestAssignorGuarantees(t *testing.T) {
 	assignors := everyAssignor()
-	for r := range randomtest.Cases(t, 400) {
+	for r := range randomtest.Cases(t, randomtest.Size(100, 400)) {
 		g := randomGroup(r)
 		if err := g.Check(); err != nil {
 			t.Fatalf("randomGroup is invalid: %v", err)

@@ -151,7 +151,7 @@ func foreign(a assign.Assignor) assign.Assignor { return assign.New(a.Name(), a.
 // Review.Assign must return the assignor's plan, remember it for MeasureValid, and leave the group
 // unchanged.
 func TestReviewAssigns(t *testing.T) {
-	for r := range randomtest.Cases(t, 400) {
+	for r := range randomtest.Cases(t, randomtest.Size(100, 400)) {
 		g := randomGroup(r)
 		review, before := assign.NewReview(g), g.Clone()
 		for _, a := range []assign.Assignor{

@@ -34,7 +34,7 @@ import (
 func TestClusterChangesUnderTraffic(t *testing.T) {
 	for _, style := range []copyStyle{copyWithProduce, copyWithProduceSync, copyWithTransact} {
 		t.Run(string(style), func(t *testing.T) {
-			for random := range randomtest.Cases(t, 3) {
+			for random := range randomtest.Cases(t, randomtest.Size(1, 3)) {
 				kafkatest.InVirtualTime(t, func(t *testing.T) { newChangingCluster(t, random, style).runChanges() })
 			}
 		})
