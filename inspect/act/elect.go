@@ -120,11 +120,9 @@ const (
 	electionBatchSize = 1000
 	// leaderPollInterval is how often metadata is polled for the new leaders.
 	leaderPollInterval = 100 * time.Millisecond
-	// electionTimeout separately bounds the request and the wait for the new
+	// electionTimeout separately bounds the controller's work and the wait for the new
 	// leaders to appear in metadata.
 	electionTimeout = 30 * time.Second
-	// responseMargin is how long the client waits for a response after the controller's timeout.
-	responseMargin = 4 * time.Second
 )
 
 // Preview predicts the election for the given partitions, or for all partitions if none is given,
@@ -213,9 +211,9 @@ func sortLike(rows []Election, named []predict.TopicPartition) {
 }
 
 // Elect runs a preferred or unclean leader election for the given partitions. It first calls
-// [Actor.Preview], and requests elections only for the partitions that need one. It then waits, up
-// to the context's deadline, until the brokers report the new leaders, and records them in
-// [Election.To].
+// [Actor.Preview], and requests elections only for the partitions that need one. It then waits until
+// the brokers report the new leaders, and records them in [Election.To]. That wait ends after 30 s,
+// or shortly before the context's deadline.
 //
 // Rejected elections are reported in Errors. A leader that differs from the prediction causes the
 // warning [CodeNotAsPredicted]. Each request covers up to 1,000 partitions, and a failed or
@@ -302,18 +300,17 @@ func (a *Actor) onlyPreferred(ctx context.Context) bool {
 
 // request sends ElectLeaders and stores the results in rows.
 func (a *Actor) request(ctx context.Context, kind Kind, rows []*Election) error {
-	ctx, cancel := withTimeout(ctx, electionTimeout+responseMargin)
+	began := time.Now()
+	brokerTimeout := stepTimeout(ctx).Truncate(time.Millisecond)
+	// A ZooKeeper-based controller can hold a successful result until the request's timeout
+	// (DelayedElectLeader), so the client waits 5% longer.
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout+brokerTimeout/20)
 	defer cancel()
 	req := kmsg.NewPtrElectLeadersRequest()
 	req.ElectionType = 0
 	if kind.unclean {
 		req.ElectionType = 1
 	}
-	// A ZooKeeper-based controller can hold a successful result until the request's timeout
-	// (DelayedElectLeader), so that timeout must end before ours.
-	began := time.Now()
-	deadline, _ := ctx.Deadline()
-	brokerTimeout := min(electionTimeout, deadline.Sub(began)*9/10).Truncate(time.Millisecond)
 	req.TimeoutMillis = int32(max(1, brokerTimeout.Milliseconds()))
 	byPartition := make(map[predict.TopicPartition]*Election, len(rows))
 	topics := map[string]int{}
@@ -367,7 +364,7 @@ func reportsTimeout(resp *kmsg.ElectLeadersResponse) bool {
 
 // observe waits until metadata shows the new leaders, and stores them in rows.
 func (a *Actor) observe(ctx context.Context, rows []*Election, answer *inspect.Answer[[]Election]) {
-	ctx, cancel := withTimeout(ctx, electionTimeout)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout(ctx))
 	defer cancel()
 	// Include rows without a result: their election may still have run.
 	var topics []string
@@ -426,13 +423,13 @@ func (a *Actor) warnUnpredicted(rows []*Election, answer *inspect.Answer[[]Elect
 	}
 }
 
-// withTimeout uses at most 90% of the remaining time, so that the caller can
+// stepTimeout returns electionTimeout, but at most 90% of the remaining time, so that the caller can
 // still report partial results.
-func withTimeout(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
+func stepTimeout(ctx context.Context) time.Duration {
 	if deadline, ok := ctx.Deadline(); ok {
-		limit = min(limit, time.Until(deadline)*9/10)
+		return min(electionTimeout, time.Until(deadline)*9/10)
 	}
-	return context.WithTimeout(ctx, limit)
+	return electionTimeout
 }
 
 func same(a, b *int32) bool {

@@ -378,17 +378,23 @@ func TestElectReportsAnUnknownOutcomeAfterTheRequestTimeout(t *testing.T) {
 	}
 }
 
-func TestElectGivesTheControllerThirtySeconds(t *testing.T) {
-	kafkatest.InVirtualTime(t, func(t *testing.T) {
-		actor, _ := newCluster(t, func(req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeadersResponse) {
-			if req.TimeoutMillis != 30_000 {
-				t.Errorf("got a request timeout of %d ms, want 30000", req.TimeoutMillis)
+func TestElectGivesTheControllerMostOfTheRemainingTime(t *testing.T) {
+	for remaining, want := range map[time.Duration]time.Duration{
+		8 * time.Second: 7200 * time.Millisecond, // groupctl's default
+		time.Minute:     30 * time.Second,
+	} {
+		kafkatest.InVirtualTime(t, func(t *testing.T) {
+			actor, _ := newCluster(t, func(req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeadersResponse) {
+				if got := time.Duration(req.TimeoutMillis) * time.Millisecond; got != want {
+					t.Errorf("with %v left, got a request timeout of %v, want %v", remaining, got, want)
+				}
+				holdUntilTimeout(req)
+				grant(req, resp)
+			})
+			answer, err := actor.Elect(within(t, remaining), act.Preferred(), orders(0)...)
+			if err != nil || !answer.Data[0].Done {
+				t.Errorf("with %v left, got %v and %+v, want a completed election", remaining, err, answer.Data)
 			}
-			grant(req, resp)
 		})
-		answer, err := actor.Elect(within(t, time.Minute), act.Preferred(), orders(0)...)
-		if err != nil || !answer.Data[0].Done {
-			t.Errorf("got %v and %+v, want a completed election", err, answer.Data)
-		}
-	})
+	}
 }
