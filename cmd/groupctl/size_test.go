@@ -41,7 +41,7 @@ func TestTenTimesTheMembersTakeTenTimesTheWork(t *testing.T) {
 	}
 }
 
-// history returns ten generations of a group. A different member is missing from each, and one
+// history returns ten generations of a group. Generation n lacks member n, if it exists, and one
 // generation replaces all members.
 func history(members int) []kgo.Record {
 	var records []kgo.Record
