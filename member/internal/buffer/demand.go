@@ -84,10 +84,12 @@ func (b *Buffer) takesWholeFetches() bool { return !b.demand.followed.Load() }
 func (b *Buffer) backlogShare() int64 { return max(b.Share(), b.size/2/max(b.demand.backlogs(), 1)) }
 
 // checkBehind is called when a response arrives. Once that is queued, even fast handlers seem to be behind.
-func (b *Buffer) checkBehind() {
-	if isBehind(b.queued.Load(), b.size) {
+func (b *Buffer) checkBehind() (behind bool) {
+	behind = isBehind(b.queued.Load(), b.size)
+	if behind {
 		b.demand.behindAt.Store(new(time.Now()))
 	}
+	return behind
 }
 
 // wasBehind reports whether a recent response has found the handlers behind.

@@ -43,6 +43,7 @@ type Sizer struct {
 	budget  budget
 	headers int  // per record, in the last poll
 	slow    bool // the last fetch took at least slowFetch
+	behind  bool // the handlers were behind when it arrived, so a larger one would only take memory
 
 	partition  int32 // the partition limit before it is lowered to the demand
 	inSessions int32 // the largest partition limit that a fetch session may still apply
@@ -61,7 +62,7 @@ type Sizer struct {
 type fetchSizes struct{ total, partition int32 }
 
 // Options returns the client's options, to precede those of the user. Attach lowers their total limit, which
-// remains the highest for a slow link.
+// remains the highest for a slow link, and for handlers that are behind.
 func (s *Sizer) Options(bufferBytes int64, user []kgo.Opt) []kgo.Opt {
 	total := int32(clamp(bufferBytes/8, minInitialBytes, maxFetchBytes))
 	s.setsTotal = !slices.ContainsFunc(user, func(opt kgo.Opt) bool { return kgox.OptionName(opt) == "FetchMaxBytes" })
@@ -119,7 +120,7 @@ func (s *Sizer) ObserveResponse(bytes int, took time.Duration) (full bool) {
 	full = bytes >= int(min(s.applied.total, s.initial.total))/2
 	s.full = s.full || full
 	s.slow = took >= slowFetch
-	s.buffer.checkBehind()
+	s.behind = s.buffer.checkBehind()
 	s.budget.observeResponse(int64(bytes))
 	s.applyLocked() // the next fetch is sent before Resize
 	return full
@@ -204,10 +205,10 @@ func (s *Sizer) applyLocked() {
 	}
 }
 
-// totalLimit adjusts the budget to the link and the user's options.
+// totalLimit adjusts the budget to the link, the handlers and the user's options.
 func (s *Sizer) totalLimit(partition int64) int64 {
 	limit := min(s.budget.limit(partition, s.batches.size()), s.maxBytes)
-	if s.slow {
+	if s.slow || s.behind {
 		limit = min(limit, int64(s.initial.total))
 	}
 	if !s.setsPartition {

@@ -54,6 +54,7 @@ func TestTotalLimitFollowsTheBudget(t *testing.T) {
 		"compression and brokers":    {brokers: 4, expansion: 16, want: 128 * KiB},
 		"fast handlers":              {brokers: 4, expansion: 16, handled: 64 * MiB, want: 640 * KiB},
 		"the largest fetch":          {brokers: 1, expansion: 1, handled: 64 * MiB, want: maxFetchBytes},
+		"fast handlers fall behind":  {brokers: 1, expansion: 1, handled: 64 * MiB, queued: 16 * MiB, want: 8 * MiB},
 		"nearly full queues":         {brokers: 1, expansion: 1, queued: 76 * MiB, want: 4 * MiB},
 		"full queues":                {brokers: 1, expansion: 1, queued: 99 * MiB, want: MiB},
 		"full queues that move":      {brokers: 1, expansion: 1, queued: 99 * MiB, handled: 12 * MiB, want: 6 * MiB},
