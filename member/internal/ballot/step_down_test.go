@@ -47,3 +47,33 @@ func TestStepDownReservesPrioritiesOnlyIfItIsEnabled(t *testing.T) {
 		}
 	}
 }
+
+func TestStepDownCountsEachTermOnce(t *testing.T) {
+	c := Candidate{ID: "a", Standing: true}
+	c.StepDown()
+	for _, b := range []memberbytes.Ballot{{Number: 1, Leader: "b"}, {Number: 1, Leader: "b"}, {Number: 2}} {
+		c.Adopt(memberbytes.Verdict{Ballot: b})
+		if got, want := c.Candidacy().Priority, int32(math.MinInt32+1); got != want {
+			t.Errorf("got priority %d after %+v, want %d", got, b, want)
+		}
+	}
+}
+
+func TestStepDownNeedsARebalanceUntilTheGroupKnows(t *testing.T) {
+	var c Candidate
+	c.StepDown()
+	for sent, want := range map[int32]bool{minPriority: true, minPriority - 1: false} {
+		if got := c.PriorityChanged(sent); got != want {
+			t.Errorf("PriorityChanged(%d) = %t, want %t", sent, got, want)
+		}
+	}
+}
+
+func TestStepDownAndResignationEndWithCampaign(t *testing.T) {
+	c := Candidate{Standing: false, Priority: 7}
+	c.StepDown()
+	c.Campaign()
+	if got := c.Candidacy(); !got.Candidate || got.Priority != 7 {
+		t.Errorf("got %+v, want a candidate with priority 7", got)
+	}
+}
