@@ -129,6 +129,18 @@ func (c gridCell) peers() []gridSide {
 //
 // It fails if a side loses, duplicates or reorders records. A missed target is only marked, because
 // it depends on the machine.
+//
+// To read the table:
+//
+//   - The peak heap includes garbage. That of a sink holds both the queued records and those that await a write.
+//   - With a slow handler and a compressed backlog, all sides decode far more records than they handle in a round.
+//     CPU time and allocations then mostly compare their prefetching.
+//   - With live traffic, CPU time depends on the number of fetches and handler calls. The plain loop makes one call
+//     per poll, so it fetches far less often if calls are slow.
+//   - Member.Produce copies its output, checks the lease and tracks the acknowledgement in each call. Its latency
+//     includes kgo.ProducerLinger, which the peers skip by flushing.
+//   - A live sink flushes about ten times in a round, so one flush more or less changes its throughput by a tenth.
+//   - A latency ratio whose interval spans more than a factor of two is unreliable, and the manual omits it.
 func BenchmarkGrid(b *testing.B) {
 	if job := os.Getenv(gridJobVariable); job != "" {
 		gridChildMain(job)

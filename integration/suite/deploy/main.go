@@ -23,6 +23,20 @@
 //
 // Single runs vary, and -repeat measures five. In a coordinator failure, it varies most how many members of a peer
 // drop their partitions.
+//
+// # Reading the results
+//
+//   - kgo, and therefore groupkit, sends an early heartbeat 500 ms after a cooperative rebalance, to notice the
+//     follow-up rebalance. groupkit also sends heartbeats for its lease, so it can notice a rebalance sooner.
+//   - A crash of a dynamic member costs every client about one session. The differences are within the timing of a
+//     heartbeat and a commit.
+//   - Without HandOver, a static member's partitions wait until it has restarted.
+//   - With KIP-848, the brokers set a heartbeat interval of 5 s, and a partition that moves waits for its next owner's
+//     heartbeat. The result depends on how the heartbeats line up, so single runs do not rank the clients.
+//   - Java auto-commits, and also commits on revocation. Its JVMs start on the shared cores, with only the C1 compiler,
+//     and take up to 2 s to stop.
+//   - The benchmark's pace probably causes Java's redeliveries in a deploy. A Java member that stops soon after the
+//     previous restart reports its partitions as lost, and does not commit.
 package main
 
 import (

@@ -9,6 +9,10 @@ const similarRates = 1.25
 //
 // Rates are most precise from one commit to another. But the commits of one burst show only how fast the
 // consumer can be, so the period then includes the time around them.
+//
+// The period can begin before the first poll only if the offsets log is readable and the records' timestamps are
+// accurate. If bursts are further apart than the period, the rates vary from run to run, and a group that is too slow
+// can seem to be catching up until about five bursts have arrived.
 func (p Partition) rates(t trend) (arriving, handled *float64) {
 	// A single commit may cover any length of time.
 	hasPeriod := len(t) > 1 || (len(t) == 1 && p.hasCaughtUpSince(t[0]))
