@@ -25,7 +25,7 @@ func TestDroppedFetchIsRepeatedButNotASlowOne(t *testing.T) {
 		"dropped connections": {func(r *rig, c *greynet.Conn) { r.dropAll(c.Address) }, 1, 5 * time.Second, true},
 		"busy disk":           {func(*rig, *greynet.Conn) { time.Sleep(8 * time.Second) }, 1, 9 * time.Second, false},
 		"slow broker":         {func(r *rig, c *greynet.Conn) { r.link.Slow(c.Address, 4*time.Second) }, 1, 5 * time.Second, false},
-		"stall":               {func(r *rig, _ *greynet.Conn) { r.link.Stall(4 * time.Second) }, 1, 5 * time.Second, false},
+		"stall":               {func(r *rig, _ *greynet.Conn) { r.stall(4 * time.Second) }, 1, 5 * time.Second, false},
 		"large response":      {func(r *rig, _ *greynet.Conn) { r.link.SetBandwidth(10_000) }, 70_000, 9 * time.Second, false},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -123,4 +123,11 @@ func (r *rig) dropAll(address string) {
 			c.Drop()
 		}
 	}
+}
+
+// stall delays all traffic. Without latency, the probe's new connection would complete its handshake at the same
+// instant as the delayed responses arrive, and the scheduler would decide whether the old connections look dropped.
+func (r *rig) stall(d time.Duration) {
+	r.link.SetLatency(time.Millisecond, 0)
+	r.link.Stall(d)
 }
