@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -21,8 +20,6 @@ import (
 
 // This file compares Member.Scale with a scaler that follows lag. Each drives a model of Kubernetes'
 // HorizontalPodAutoscaler, which starts and stops real members in virtual time.
-
-var scaleSeed = flag.Uint64("scale", 0, "run TestAutoscaling with this seed")
 
 const (
 	scalePartitions          = 36
@@ -76,7 +73,9 @@ func scaleScenarios(seed uint64) []scaleScenario {
 		return 10.0 / scalePartitions
 	}
 	return []scaleScenario{
-		{name: "steady", members: 6, from: 10 * m, length: 60 * m, rate: skewed, least: 6, most: 6, p99: 5},
+		// AutoBalance's first plan can leave a member barely at risk, which takes many minutes to measure. One late
+		// correction is therefore allowed. It takes two cooperative rebalances.
+		{name: "steady", members: 6, from: 10 * m, length: 60 * m, rate: skewed, least: 6, most: 6, rebalances: 2, p99: 5},
 		{name: "tripled", members: 3, from: 5 * m, length: 50 * m, least: 3, most: 10, rebalances: 12, p99: 90, rate: tripled},
 		{name: "pool", members: 3, from: 5 * m, length: 50 * m, least: 3, most: 10, rebalances: 12, p99: 90, rate: tripled, config: concurrency(0),
 			handle: func(_ *deployment, p *pod, _ *kgo.Record) error {
@@ -211,16 +210,14 @@ func (c *cpuLimit) take(work time.Duration) (slice time.Duration, periodEnd time
 }
 
 func TestAutoscaling(t *testing.T) {
-	if *scaleSeed == 0 {
-		t.Skip("a benchmark: pass -scale with a seed")
-	}
-	for _, s := range scaleScenarios(*scaleSeed) {
+	skipIfQuick(t)
+	for _, s := range scaleScenarios(*firstSeed) {
 		var lagP99, lagMinutes float64
 		for _, by := range []string{"lag", "needed"} {
 			t.Run(s.name+"/"+by, func(t *testing.T) {
 				membertest.Test(t, func(t *testing.T, k *membertest.Kafka) {
 					d := &deployment{scaleScenario: s, t: t, k: k, byLag: by == "lag", began: time.Now(), connections: make(chan struct{}, 6)}
-					p99 := d.run(rand.New(rand.NewPCG(*scaleSeed, 99)))
+					p99 := d.run(rand.New(rand.NewPCG(*firstSeed, 99)))
 					least := slices.Min(d.sizes)
 					most := slices.Max(d.sizes)
 					minutes := 0.0
