@@ -32,7 +32,7 @@ func newBrokerClient(c *Channel, b Broker) (_ *brokerClient, err error) {
 	bc := &brokerClient{channel: c, suspect: make(chan struct{}, 1)}
 	bc.Client, err = sideclient.Dialing(c.client, bc.dial,
 		kgo.WithContext(c.client.Context()), kgo.SeedBrokers(b.Address), kgo.RequestTimeoutOverhead(c.timeout(Normal)),
-		kgo.MetadataMaxAge(time.Hour), kgo.WithHooks(bc), sideclient.BrokerHooks(c.client, b.metadata(), c))
+		kgo.MetadataMaxAge(time.Hour), kgo.WithHooks(bc), sideclient.BrokerHooks(c.client, b.metadata(), c.cfg.Hook))
 	return bc, err
 }
 

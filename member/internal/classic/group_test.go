@@ -27,8 +27,7 @@ func TestAMissingAttachIsReportedOnce(t *testing.T) {
 				t.Fatal(err)
 			}
 		}, 0},
-		"Stop":          {func(_ *testing.T, g *Group) { g.Stop() }, 0},
-		"client closed": {func(_ *testing.T, g *Group) { clientHook{g}.OnClientClosed(nil) }, 0},
+		"Stop": {func(_ *testing.T, g *Group) { g.Stop() }, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
