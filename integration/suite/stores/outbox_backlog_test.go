@@ -145,6 +145,35 @@ func failEachDelete(o *outbox) {
 	}
 }
 
+// protectRows makes deletes skip the rows that match an SQL condition, as row-level security does.
+func protectRows(condition string) func(*outbox) {
+	return func(o *outbox) {
+		leader := o.startIdle()
+		o.db.exec(`CREATE SEQUENCE skips;
+			CREATE FUNCTION skip() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM nextval('skips'); RETURN NULL; END $$;
+			CREATE TRIGGER skip BEFORE DELETE ON outbox FOR EACH ROW WHEN (` + condition + `) EXECUTE FUNCTION skip();
+			WITH new AS (INSERT INTO outbox (key, value) VALUES ('a', '1'), ('b', '1') RETURNING *) INSERT INTO inserted SELECT * FROM new`)
+		await(o.t, "a row is published again", func() bool { return o.db.number(`SELECT last_value FROM skips`) > 2 })
+		if want := "of 2 rows; check the row-level security"; !strings.Contains(leader.output(o.t), want) {
+			o.t.Errorf("the relay repeats rows without an error, want %q", want)
+		}
+		o.db.exec(`DROP TRIGGER skip ON outbox`)
+	}
+}
+
+// outlastRestart fails Lead as often as a database restart of 7 s does. The relay has had no batch, so it does not retry by itself.
+func outlastRestart(o *outbox) {
+	o.elects = true
+	o.db.exec(`ALTER TABLE fences ADD CONSTRAINT unavailable CHECK (false)`)
+	leader := o.start()
+	await(o.t, "the fourth failure", func() bool { return o.leadFailures(leader) >= 4 })
+	o.db.exec(`ALTER TABLE fences DROP CONSTRAINT unavailable`)
+	o.awaitRelaying(leader)
+	if strings.Contains(leader.output(o.t), "steps down") {
+		o.t.Error("the leader stepped down, want it to keep its term")
+	}
+}
+
 func loseOnlyTheDatabase(o *outbox) {
 	o.elects = true
 	leader := o.start()

@@ -42,6 +42,9 @@ func TestOutboxExample(t *testing.T) {
 		{"oversized row", true, nameOversizedRow},
 		{"failures between batches", false, failBetweenBatches},
 		{"failing deletes", false, failEachDelete},
+		{"deletes without effect", true, protectRows("true")},
+		{"deletes that skip a row", false, protectRows("old.id % 2 = 0")},
+		{"failures for 7 s", false, outlastRestart},
 		{"leader without a database", false, loseOnlyTheDatabase},
 	} {
 		t.Run(test.name, func(t *testing.T) {
