@@ -31,7 +31,10 @@ func BalancerEager() BalancerOption { return func(cfg *balancerConfig) { cfg.eag
 
 // Balancer turns an assignor into a balancer for one kgo client:
 //
-//	kgo.Balancers(member.Balancer(assignor))
+//	kgo.Balancers(member.Balancer(assignor), kgo.CooperativeStickyBalancer())
+//
+// The second balancer lets the client join a running group that uses kgo's
+// default.
 //
 // Unlike [Hooks], a Balancer needs no Attach or Close. The client can share a
 // group with any client that offers a protocol with the assignor's name,

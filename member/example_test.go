@@ -37,7 +37,7 @@ func ExampleBalancer() {
 		kgo.SeedBrokers(cluster.ListenAddrs()...),
 		kgo.ConsumerGroup("billing"),
 		kgo.ConsumeTopics("orders"),
-		kgo.Balancers(member.Balancer(even)),
+		kgo.Balancers(member.Balancer(even), kgo.CooperativeStickyBalancer()), // also offer the group's current assignor
 		kgo.OnPartitionsAssigned(func(_ context.Context, _ *kgo.Client, added map[string][]int32) { assigned <- added }),
 	)
 	if err != nil {
@@ -61,7 +61,7 @@ func ExampleHooks() {
 
 	leading := make(chan struct{})
 	hooks, err := member.NewHooks(member.HooksConfig{
-		Protocols: []member.Protocol{{Assignor: assign.Balanced{}}},
+		Protocols: []member.Protocol{{Assignor: assign.Balanced{}}, {Assignor: assign.CooperativeSticky()}},
 		OnPlan: func(_ context.Context, rebalance member.Rebalance) (assign.Plan, error) {
 			fmt.Println("plan for", len(rebalance.Problem.Members), "member,", rebalance.Stats.Partitions, "partitions")
 			return rebalance.Proposed, nil
@@ -112,7 +112,7 @@ func ExampleMember() {
 		Group:  "billing",
 		Topics: []string{"orders"},
 		HooksConfig: member.HooksConfig{
-			Protocols: []member.Protocol{{Assignor: assign.Balanced{}}},
+			Protocols: []member.Protocol{{Assignor: assign.Balanced{}}, {Assignor: assign.CooperativeSticky()}},
 			Traits:    member.Traits{Capacity: 2, Labels: map[string]string{"zone": "a"}},
 		},
 		Client: []kgo.Opt{kgo.SeedBrokers(cluster.ListenAddrs()...)},

@@ -37,7 +37,7 @@ func main() {
 		Group: *group, Topics: []string{*topic},
 		HooksConfig: member.HooksConfig{
 			Logger:    slog.Default(),
-			Protocols: []member.Protocol{{Assignor: assign.Balanced{}}},
+			Protocols: []member.Protocol{{Assignor: assign.Balanced{}}, {Assignor: assign.CooperativeSticky()}},
 			Traits:    member.Traits{Labels: labels},
 			OnPlan:    small, // set on every member, because any can become the leader
 			OnEvent: func(e member.Event) {

@@ -36,7 +36,7 @@ func main() {
 		Group: *group, Topics: []string{*topic},
 		HooksConfig: member.HooksConfig{
 			Logger:    slog.Default(),
-			Protocols: []member.Protocol{{Assignor: assign.Balanced{}}}, // assigns nothing to a draining member
+			Protocols: []member.Protocol{{Assignor: assign.Balanced{}}, {Assignor: assign.CooperativeSticky()}}, // Balanced assigns nothing to a draining member
 			OnEvent: func(e member.Event) {
 				if e.Kind != member.EventAssigned {
 					return

@@ -33,7 +33,7 @@ func main() {
 		Group: *group, Topics: []string{*topic},
 		HooksConfig: member.HooksConfig{
 			Logger:       slog.Default(),
-			Protocols:    []member.Protocol{{Assignor: assign.Balanced{}}},
+			Protocols:    []member.Protocol{{Assignor: assign.Balanced{}}, {Assignor: assign.CooperativeSticky()}},
 			ReplanOnLoad: member.LoadPolicy{Every: 30 * time.Second},
 			OnEvent: func(e member.Event) {
 				if e.Kind == member.EventPlanned {

@@ -38,7 +38,7 @@ func run() error {
 	defer stop()
 
 	hooks, err := member.NewHooks(member.HooksConfig{
-		Protocols: []member.Protocol{{Assignor: assign.Balanced{}}},
+		Protocols: []member.Protocol{{Assignor: assign.Balanced{}}, {Assignor: assign.CooperativeSticky()}},
 		Logger:    slog.Default(),
 		Lead: func(ctx context.Context, term member.Term) error {
 			fmt.Println("leading", term.Group)
@@ -70,7 +70,7 @@ func run() error {
 	defer hooks.Close() // before the session, so that Lead returns before the member leaves
 
 	for {
-		fetches := session.PollFetches(ctx)
+		fetches := session.PollRecords(ctx, 1000) // few enough to finish well within the timeouts
 		if ctx.Err() != nil {
 			return nil
 		}
