@@ -110,6 +110,7 @@ var (
 oldBalancer kgo.GroupBalancer
 	byPriority assign.Assignor
 	m         *member.Member
+	election  *member.Election
 	in        *inspect.Inspector
 	anHourAgo time.Time
 

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"text/template"
 
@@ -37,20 +38,21 @@ const lockedOut = "a later leader has written"
 func TestLeaderManual(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
-	l := newLab(t, ".", writeReportProgram(t))
+	l := newLab(t, ".", writeProgram(t, "report.go"))
 	for name, test := range map[string]func(*service){
-		"adding the claim, leader last":   addClaimLeaderLast,
-		"adding the claim, leader first":  addClaimLeaderFirst,
-		"rolling the claim back":          rollBackClaim,
-		"from Lead to Elect and back":     moveToElectAndBack,
-		"from Lead to Elect directly":     moveToElectDirectly,
-		"a blocked run fails":             blockReport,
-		"a failing candidate steps down":  stepDown,
-		"an operator evicts a bad leader": evictLeader,
-		"a static leader must be evicted": evictStaticLeader,
-		"a schedule runs each tick once":  keepSchedule,
-		"a schedule skips missed ticks":   skipMissedTicks,
-		"tasks move without an overlap":   moveTasks,
+		"adding the claim, leader last":     addClaimLeaderLast,
+		"adding the claim, leader first":    addClaimLeaderFirst,
+		"rolling the claim back":            rollBackClaim,
+		"from Lead to Elect and back":       moveToElectAndBack,
+		"from Lead to Elect directly":       moveToElectDirectly,
+		"a blocked run fails":               blockReport,
+		"a failing candidate steps down":    stepDown,
+		"priorities after database outages": restorePriority,
+		"an operator evicts a bad leader":   evictLeader,
+		"a static leader must be evicted":   evictStaticLeader,
+		"a schedule runs each tick once":    keepSchedule,
+		"a schedule skips missed ticks":     skipMissedTicks,
+		"tasks move without an overlap":     moveTasks,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -135,6 +137,39 @@ func stepDown(s *service) {
 	await(s.t, "the first process leads again", func() bool { return strings.Count(failing.output(s.t), " began") > calls })
 }
 
+// restorePriority stops a database of its own, first as for a restart, and then until the leader steps down.
+func restorePriority(s *service) {
+	database := startPostgres(s.t)
+	s.lab = &lab{kafka: s.lab.kafka, postgres: database, binary: s.lab.binary}
+	s.db = s.lab.newSchema(s.t, manualSample(s.t, "CREATE TABLE fences")+recordWrites)
+	preferred := s.start(withStepDown, "-priority", "100")
+	other := s.start(withStepDown, "-priority", "1")
+	s.awaitReport(preferred)
+	hasSteppedDown := func() bool { return strings.Contains(preferred.output(s.t), "steps down") }
+	stopUntil := func(what string, condition func() bool) {
+		database.stop(s.t)
+		await(s.t, what, condition)
+		database.start(s.t)
+		s.db.pool.Reset()
+	}
+
+	stopUntil("the fourth failure, after 7 s", func() bool {
+		if hasSteppedDown() {
+			s.t.Fatal("the leader stepped down, want it to outlast a restart of the database")
+		}
+		return strings.Count(preferred.output(s.t), "lead-failed") >= 4
+	})
+	s.awaitReport(preferred)
+
+	stopUntil("the leader steps down", hasSteppedDown)
+	s.awaitReport(other)
+	for _, p := range s.processes {
+		p.signal(s.t, syscall.SIGUSR1) // starts the manual's timer
+	}
+	s.awaitReport(preferred)
+	s.wantOverlap(false)
+}
+
 func evictLeader(s *service) {
 	groupctl := harness.BuildGroupctl(s.t, s.lab.kafka)
 	failing := s.startFailing(withClaim)
@@ -160,8 +195,9 @@ var codeBlock = regexp.MustCompile("(?ms)^```\\w+\n(.*?)^```$")
 // manualSample returns the code block that contains a text, with the test's addresses and interval.
 func manualSample(t *testing.T, text string) string {
 	settings := strings.NewReplacer(`"localhost:9092"`, "*broker", `"billing-reports"`, `*group+"-election"`, "time.Minute", "time.Second/4",
-		"NewTicker(time.Second)", "NewTicker(time.Second/10)", "hour'", "second'")
-	for _, name := range []string{"leader-hook.md", "leader-election.md", "stateful.md"} {
+		"NewTicker(time.Second)", "NewTicker(time.Second/10)", "hour'", "second'",
+		`ConsumerGroup("billing")`, "ConsumerGroup(*group)", `ConsumeTopics("orders")`, "ConsumeTopics(*topic)")
+	for _, name := range []string{"leader-hook.md", "leader-election.md", "stateful.md", "own-client.md"} {
 		page, err := os.ReadFile("../../../docs/library/" + name)
 		if err != nil {
 			t.Fatal(err)
@@ -176,19 +212,21 @@ func manualSample(t *testing.T, text string) string {
 	return ""
 }
 
-func writeReportProgram(t *testing.T) (path string) {
+// writeProgram fills a template in testdata with samples of the manual.
+func writeProgram(t *testing.T, name string) (path string) {
 	functions := template.FuncMap{
-		"sample": func(text string) string { return manualSample(t, text) },
+		"sample":      func(text string) string { return manualSample(t, text) },
+		"withoutWait": func(code string) string { return strings.TrimSuffix(code, "<-ctx.Done()\n") },
 		"withUpdate": func(statement, code string) string {
 			return regexp.MustCompile("UPDATE schedules[^`]*").ReplaceAllLiteralString(code, statement)
 		},
 	}
-	program := template.Must(template.New("report.go.tmpl").Funcs(functions).ParseFiles("testdata/report.go.tmpl"))
+	program := template.Must(template.New(name + ".tmpl").Funcs(functions).ParseFiles("testdata/" + name + ".tmpl"))
 	var source bytes.Buffer
 	if err := program.Execute(&source, nil); err != nil {
 		t.Fatal(err)
 	}
-	path = filepath.Join(t.TempDir(), "report.go")
+	path = filepath.Join(t.TempDir(), name)
 	if err := os.WriteFile(path, source.Bytes(), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -24,13 +24,18 @@ type lab struct {
 	schemas  atomic.Int64
 }
 
-// newLab builds a program, given as for go build in a directory, and starts the servers.
+// newLab builds a program, and starts the servers.
 func newLab(t *testing.T, directory, program string) *lab {
-	binary := filepath.Join(t.TempDir(), "job")
+	return &lab{binary: buildProgram(t, directory, program), kafka: startBroker(t), postgres: startPostgres(t)}
+}
+
+// buildProgram builds a program, given as for go build in a directory.
+func buildProgram(t *testing.T, directory, program string) (binary string) {
+	binary = filepath.Join(t.TempDir(), "job")
 	if out, err := exec.Command("go", "build", "-C", directory, "-buildvcs=false", "-o", binary, program).CombinedOutput(); err != nil {
 		t.Fatalf("build the program: %v: %s", err, out)
 	}
-	return &lab{kafka: startBroker(t), postgres: startPostgres(t), binary: binary}
+	return binary
 }
 
 // startBroker starts a cluster of one node, on which an empty group expires after a minute.
