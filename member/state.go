@@ -31,7 +31,7 @@ const (
 	// StateFenced: the coordinator evicted the member, or the client dropped
 	// its membership. The member owns no partitions until it has rejoined.
 	StateFenced State = "fenced"
-	// StateClosed: the Hooks or the attached client were closed. This state is
-	// final, even if the client stays in its group.
+	// StateClosed: the Hooks or their client were closed; see [Hooks.Opts].
+	// This state is final, even if the client stays in its group.
 	StateClosed State = "closed"
 )

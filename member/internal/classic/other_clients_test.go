@@ -84,3 +84,18 @@ func TestOtherClientDiscardedAfterJoining(t *testing.T) {
 		wantEqual(t, "warnings about the next client", len(p.eventsOf(events.Unattached)), 1)
 	})
 }
+
+func TestUnattachedHooksWithoutLeadCloseWithTheirConsumer(t *testing.T) {
+	inProcess(t, func(t *testing.T, p *process) {
+		p.config.Lead = nil
+		p.create()
+		p.subscribe()
+		p.newClient(kgo.ConsumerGroup("g")).Close()
+		pass(time.Second)
+		p.kgo.Close()
+		pass(time.Minute)
+		p.wantEvents(events.Closed, time.Second)
+		p.wantEvents(events.Unattached)
+		wantEqual(t, "state", p.events.State(), events.StateClosed)
+	})
+}
