@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/groupkit/groupkit/member"
@@ -158,6 +159,32 @@ func protectRows(condition string) func(*outbox) {
 			o.t.Errorf("the relay repeats rows without an error, want %q", want)
 		}
 		o.db.exec(`DROP TRIGGER skip ON outbox`)
+	}
+}
+
+// cleanUpFirst deletes rows between their publication and the relay's DELETE: part of a batch, and then a whole one.
+func cleanUpFirst(o *outbox) {
+	leader := o.startIdle()
+	for _, rows := range []string{`('a', '1'), ('b', '1')`, `('a', '2')`} {
+		err := pgx.BeginFunc(o.t.Context(), o.db.pool, func(tx pgx.Tx) error {
+			if _, err := tx.Exec(o.t.Context(), `SELECT FROM fences FOR UPDATE`); err != nil {
+				return err
+			}
+			o.db.exec(`WITH new AS (INSERT INTO outbox (key, value) VALUES ` + rows + ` RETURNING *) INSERT INTO inserted SELECT * FROM new`)
+			await(o.t, "the relay's DELETE waits", func() bool {
+				return o.db.number(`SELECT count(*) FROM pg_stat_activity WHERE $1 = ANY(pg_blocking_pids(pid))`, tx.Conn().PgConn().PID()) > 0
+			})
+			_, err := tx.Exec(o.t.Context(), `DELETE FROM outbox WHERE key = 'a'`)
+			return err
+		})
+		if err != nil {
+			o.t.Fatal(err)
+		}
+		o.insert(1, 10) // once this row is gone, the relay has logged any error of the earlier batch
+		o.drain()
+	}
+	if output := leader.output(o.t); strings.Contains(output, "delete the published rows") {
+		o.t.Errorf("got the log %q, want no failed delete", output)
 	}
 }
 

@@ -44,6 +44,7 @@ func TestOutboxExample(t *testing.T) {
 		{"failing deletes", false, failEachDelete},
 		{"deletes without effect", true, protectRows("true")},
 		{"deletes that skip a row", false, protectRows("old.id % 2 = 0")},
+		{"deletes after a cleanup job", false, cleanUpFirst},
 		{"failures for 7 s", false, outlastRestart},
 		{"leader without a database", false, loseOnlyTheDatabase},
 	} {
