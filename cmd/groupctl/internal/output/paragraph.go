@@ -24,17 +24,24 @@ func (t *Table) Line(prefix, text string) {
 	t.wrap(prefix, strings.Repeat(" ", len(prefix)), text, t.columns)
 }
 
-// wrap never splits a word, so that names can be copied. It counts bytes, which are never fewer than
-// the columns that they fill.
 func (t *Table) wrap(first, other, text string, width int) {
+	for _, line := range Wrap(first, other, text, width) {
+		t.Row(line)
+	}
+}
+
+// Wrap breaks text into lines that start with first and then with other. It never splits a word, so that
+// names can be copied. It counts bytes, which are never fewer than the columns that they fill.
+func Wrap(first, other, text string, width int) []string {
+	var lines []string
 	line, separator := first, ""
 	for _, word := range strings.Fields(text) {
 		if separator != "" && len(line+separator+word) > width {
-			t.Row(line)
+			lines = append(lines, line)
 			line, separator = other, ""
 		}
 		line += separator + word
 		separator = " "
 	}
-	t.Row(line)
+	return append(lines, line)
 }

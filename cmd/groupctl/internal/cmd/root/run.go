@@ -118,6 +118,8 @@ func checkUsage(root *cobra.Command, args []string) *parseState {
 		}
 	}
 	note(root)
+	// wrapHelp recognizes a list by a gap of two spaces.
+	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), " {{.Short}}", "  {{.Short}}"))
 	out, show := root.OutOrStdout(), root.HelpFunc()
 	root.SetHelpFunc(func(command *cobra.Command, args []string) {
 		var text bytes.Buffer
@@ -125,7 +127,7 @@ func checkUsage(root *cobra.Command, args []string) *parseState {
 		show(command, args)
 		command.SetOut(out)
 		// pflag omits a zero default only for its own duration type. Run checks errorWriter.
-		_, _ = io.WriteString(out, strings.ReplaceAll(text.String(), " (default 0s)", ""))
+		_, _ = io.WriteString(out, wrapHelp(strings.ReplaceAll(text.String(), " (default 0s)", "")))
 	})
 	return state
 }
