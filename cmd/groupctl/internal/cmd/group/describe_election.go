@@ -7,6 +7,9 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 )
 
+// steppedDownBelow bounds the priorities of processes that have stepped down; see member.ElectionConfig.StepDownAfter.
+const steppedDownBelow = -2_147_000_000
+
 // isElection reports whether a group is a member.Election, in which Kafka's group leader only counts
 // the votes.
 func isElection(g inspect.Group) bool {
@@ -49,5 +52,9 @@ func candidacyCells(t *output.Table, c *inspect.Candidacy) (candidate, priority,
 	if c == nil {
 		return output.Unknown, output.Unknown, output.Unknown
 	}
-	return output.YesNo(&c.Candidate), strconv.Itoa(int(c.Priority)), output.Payload(t, c.Payload)
+	priority = strconv.Itoa(int(c.Priority))
+	if c.Priority < steppedDownBelow && !t.Wide() { // the number shows whose turn is next
+		priority = "stepped down"
+	}
+	return output.YesNo(&c.Candidate), priority, output.Payload(t, c.Payload)
 }
