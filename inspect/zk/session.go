@@ -27,6 +27,7 @@ type session struct {
 	chroot  string
 	conn    *zk.Conn
 	ended   chan struct{} // closed after the last connection closes
+	dropped chan struct{} // capacity 1: a connection was lost
 	stop    func() bool
 
 	mu      sync.Mutex
@@ -40,7 +41,7 @@ func open(ctx context.Context, connect string, given []Option) (*session, error)
 	if err != nil {
 		return nil, inspect.Problem{Code: inspect.CodeInvalidName, Target: target, Message: err.Error()}
 	}
-	s := &session{connect: connect, options: optionsFrom(given), chroot: chroot, ended: make(chan struct{})}
+	s := &session{connect: connect, options: optionsFrom(given), chroot: chroot, ended: make(chan struct{}), dropped: make(chan struct{}, 1)}
 	handshakeTimeout := maxHandshake
 	if deadline, ok := ctx.Deadline(); ok {
 		handshakeTimeout = min(handshakeTimeout, time.Until(deadline)/time.Duration(min(len(servers)+1, 4)))
@@ -139,7 +140,7 @@ func (s *session) problem(ctx context.Context, err error) inspect.Problem {
 	return p
 }
 
-// watched records a connection's read error, which the library only logs.
+// watched records a connection's read error and its end, which the library only logs.
 type watched struct {
 	net.Conn
 	s       *session
@@ -156,6 +157,10 @@ func (w *watched) Read(p []byte) (int, error) {
 
 func (w *watched) Close() error {
 	w.unblock()
+	select {
+	case w.s.dropped <- struct{}{}:
+	default:
+	}
 	return w.Conn.Close()
 }
 

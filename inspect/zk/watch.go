@@ -123,6 +123,8 @@ func (w *watch) run(ctx context.Context) error {
 		select {
 		case <-silence:
 			w.migration = nil // read it again, because a stalled connection is silent too
+		case <-w.dropped:
+			w.controller = nil // no watch fires for this, but a read fails unless another server takes over
 		case <-w.controller:
 			w.controller = nil
 		case <-w.brokers:

@@ -34,9 +34,13 @@ func watchZooKeeper(ctx context.Context, s *session.Session, connect string, opt
 			}
 			return err
 		}
+		isAboutConnection := event.Kind == zk.Disconnected || event.Kind == zk.Reconnected
+		if isAboutConnection {
+			s.Say(eventLine(event))
+		}
 		if asLines {
 			err = output.WriteEvent(s.Stdout, schema, event)
-		} else {
+		} else if !isAboutConnection {
 			_, err = fmt.Fprintln(s.Stdout, eventLine(event))
 		}
 		if err != nil {
@@ -88,6 +92,8 @@ func eventLine(e zk.Event) string {
 		return line
 	case zk.Disconnected:
 		return fmt.Sprintf("%s  disconnected: %s", at, problemText(e.Problem))
+	case zk.Reconnected:
+		return at + "  reconnected: ZooKeeper responds again"
 	}
 	return fmt.Sprintf("%s  %s", at, e.Kind)
 }
