@@ -5,6 +5,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -21,7 +22,10 @@ import (
 func TestOneBrokerOfManyIsUp(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "orders"))
-		addresses := append(fake.ListenAddrs(), slices.Repeat([]string{"127.0.0.1:1"}, 8)...)
+		addresses := fake.ListenAddrs()
+		for port := 1; port <= 8; port++ {
+			addresses = append(addresses, "127.0.0.1:"+strconv.Itoa(port))
+		}
 		fake.ControlKey(int16(kmsg.Metadata), func(req kmsg.Request) (kmsg.Response, error, bool) {
 			fake.KeepControl()
 			resp := req.ResponseKind().(*kmsg.MetadataResponse)
@@ -158,5 +162,27 @@ func TestBrokersPartialResults(t *testing.T) {
 				t.Fatalf("got error %v, answer %+v; want 3 brokers with their load, and no problems", err, answer)
 			}
 		})
+	})
+}
+
+func TestBrokersThatShareAnAddress(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newFake(t, kfake.NumBrokers(3))
+		brokers := brokersOf(fake)
+		brokers[2].Port = brokers[0].Port
+		fake.ControlKey(int16(kmsg.Metadata), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			fake.KeepControl()
+			resp := req.ResponseKind().(*kmsg.MetadataResponse)
+			resp.Brokers = brokers
+			return resp, nil, true
+		})
+		in := inspect.New(newClient(t, fake))
+		listed, _ := in.Brokers(testContext(t))
+		groups, _ := in.DescribeGroups(testContext(t), inspect.GroupDetails{})
+		for _, got := range [][]inspect.Problem{listed.Warnings, groups.Warnings} {
+			if len(got) != 1 || !strings.Contains(got[0].Message, "[0 2]") || !strings.Contains(got[0].Message, "advertised.listeners") {
+				t.Errorf("got the warnings %v, want one about advertised.listeners of the brokers 0 and 2", got)
+			}
+		}
 	})
 }
