@@ -38,11 +38,13 @@ type Recorder struct {
 	Absent  bool             // at the last poll
 	// Covered are the periods in which every poll of the group succeeded.
 	Covered []explain.Span
-	failing bool // the last poll failed
-	polls   int
-	stopped <-chan struct{} // closed when the recording is interrupted
-	missed  map[recordedPart]*failedPolls
-	full    bool // maxObservations was exceeded
+	// PolledFor is the time from the start of the first poll to that of the last.
+	PolledFor time.Duration
+	failing   bool // the last poll failed
+	polls     int
+	stopped   <-chan struct{} // closed when the recording is interrupted
+	missed    map[recordedPart]*failedPolls
+	full      bool // maxObservations was exceeded
 	// notFound caches the error of the last search of all brokers, made at searchedAt.
 	notFound   error
 	searchedAt time.Time
@@ -61,6 +63,7 @@ func (r *Recorder) Run(ctx context.Context, duration time.Duration) {
 	for n := 0; ; n++ {
 		at := time.Now()
 		r.polls++
+		r.PolledFor = at.Sub(began)
 		r.stopped = ctx.Done()
 		r.poll(ctx)
 		r.pollCommits(ctx)
