@@ -24,6 +24,8 @@ import (
 // checkInterval is how often retry topics are checked, and a dead-letter topic with a problem.
 const checkInterval = time.Minute
 
+const checkAction = "check or create the retry topics"
+
 // Problem returns why a retry topic is unusable, or nil if no problem is known.
 func (w *Writer) Problem(topic string) error {
 	w.mu.Lock()
@@ -53,16 +55,18 @@ func (w *Writer) maintainTopics(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		w.events.Faults().Attempt(faults.RetryTopicCheck, "check or create the retry topics", began, err)
+		w.events.Faults().Attempt(faults.RetryTopicCheck, checkAction, began, err)
 		if err == nil {
 			w.setProblems(found.problems)
 		}
 
 		pause := checkInterval
-		if err != nil || found.pending || !listed {
+		switch {
+		case errors.Is(err, kgox.ErrZooKeeperTimeout): // an earlier check would only meet the guard's backoff
+		case err != nil || found.pending || !listed:
 			attempt++
 			pause = xsync.Backoff(attempt)
-		} else {
+		default:
 			attempt = 0
 			if !maps.Equal(usable, found.usable) {
 				usable = found.usable
@@ -146,7 +150,7 @@ func (w *Writer) checkTopics(ctx context.Context, last *lastCheck) (topicCheck, 
 
 // createTopics checks the retry topics, and creates the missing ones.
 func (w *Writer) createTopics(ctx context.Context) (topicCheck, error) {
-	ctx, cancel := context.WithTimeout(ctx, w.settings.Session)
+	bounded, cancel := context.WithTimeout(ctx, w.settings.Session)
 	defer cancel()
 	found := topicCheck{usable: make(map[string][16]byte), problems: make(map[string]error)}
 	retries := w.cfg.all()
@@ -156,7 +160,7 @@ func (w *Writer) createTopics(ctx context.Context) (topicCheck, error) {
 	}
 	req := kgox.MetadataRequest(names...)
 	req.IncludeTopicAuthorizedOperations = true
-	resp, err := req.RequestWith(ctx, w.client)
+	resp, err := req.RequestWith(bounded, w.client)
 	if err != nil {
 		return found, err
 	}
@@ -183,7 +187,7 @@ func (w *Writer) createTopics(ctx context.Context) (topicCheck, error) {
 		case missing && source.ErrorCode != 0:
 			found.problems[retry.Name] = noSourceError{fmt.Errorf("retry topic %q will be created once topic %q can be described: %w", retry.Name, retry.Source, kerr.ErrorForCode(source.ErrorCode))}
 		case missing:
-			refused, err := w.createTopic(ctx, retry, source)
+			refused, err := w.createTopic(ctx, resp, retry, source)
 			if err != nil {
 				return found, err
 			}
