@@ -170,6 +170,7 @@ func (f *coordinatorFacts) report(answer *Answer[[]Coordinator]) {
 		answer.missing(unavailable(kind, row)...)
 		answer.warn(mismatch(kind, row, f.disputed[row.Name])...)
 	}
+	answer.warn(f.zooKeeperOutage...)
 	answer.missing(f.unresponsive...)
 }
 

@@ -20,7 +20,7 @@ const maxReplicas = 1000
 // DESCRIBE_CONFIGS on each topic. Without DESCRIBE_CONFIGS, predictions assume
 // min.insync.replicas=1 and no unclean elections, with a warning. Brokers silently omit
 // unauthorized topics and groups. If the quorum cannot be read, predictions assume that it keeps
-// its majority.
+// its majority. With [SkipTopicConfigs], MinISR and Unclean are unset, with a warning.
 //
 // Reassignments in progress cause the warning [CodeReassigning], because predictions do not model
 // their completion. Offline partitions of __consumer_offsets cause the warning [CodeNoLeader],
@@ -56,6 +56,9 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 	answer.Data = cluster
 	answer.missing(electionErrors(facts, omitted)...)
 	answer.warn(electionWarnings(facts, omitted)...)
+	if in.cluster.SkipsTopicConfigs() {
+		answer.warn(unknownConfigsProblem(rpc.MinISRName + " and " + uncleanName + " are unknown"))
+	}
 	return answer, nil
 }
 

@@ -9,9 +9,9 @@ import (
 )
 
 // addMinISR sets MinISR and UnderMinISR. Rows whose configuration cannot be read are unchanged,
-// with one problem per cause.
-func (in *Inspector) addMinISR(ctx context.Context, rows []Partition) []Problem {
-	configs := in.cluster.TopicConfigs(ctx, topicsOf(rows, Partition.id), rpc.MinISRName)
+// with one problem per cause. share is as for [rpc.Cluster.TopicConfigs].
+func (in *Inspector) addMinISR(ctx context.Context, share float64, rows []Partition) []Problem {
+	configs := in.cluster.TopicConfigs(ctx, share, topicsOf(rows, Partition.id), rpc.MinISRName)
 	var topic string
 	var minISR *int32
 	short := map[int32]bool{} // leaders of partitions with fewer replicas than the minimum

@@ -13,7 +13,8 @@ type Outcome struct {
 	// Offline lists all partitions that have no leader afterwards.
 	Offline []OfflinePartition `json:"offline"`
 	// UnderMinISR lists all partitions with fewer in-sync replicas than min.insync.replicas
-	// afterwards, including offline ones. They reject writes with acks=all.
+	// afterwards, including offline ones. They reject writes with acks=all. It is nil if an Inspector
+	// made the prediction with inspect.SkipTopicConfigs.
 	UnderMinISR []UnderMinISR `json:"underMinIsr"`
 	// Elections are the results of [ElectPreferred] and [ElectUnclean] steps. Each partition that a
 	// step names has an entry. If a step names none, only partitions that needed an election have

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect/internal/wire"
+	"github.com/groupkit/groupkit/internal/kgox"
 )
 
 // controllerSamples is how many Metadata responses must repeat a controller ID. Random choices between
@@ -75,9 +76,5 @@ func (cluster *Cluster) repeatsController(ctx context.Context, node, controller 
 
 // showsKRaft reports whether a broker runs KRaft, or may already have a KRaft controller.
 func showsKRaft(versions *kmsg.ApiVersionsResponse) bool {
-	hasMetadataLog := slices.ContainsFunc(versions.FinalizedFeatures, func(f kmsg.ApiVersionsResponseFinalizedFeature) bool {
-		return f.Name == "metadata.version"
-	})
-	hasQuorum := maxVersionIn(versions, int16(kmsg.DescribeQuorum)) >= 0
-	return hasMetadataLog || hasQuorum || versions.ZkMigrationReady
+	return kgox.RunsKRaft(versions) || versions.ZkMigrationReady
 }

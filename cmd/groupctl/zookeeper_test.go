@@ -1,0 +1,98 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+)
+
+// A zooKeeperCluster has the group g with lag in the topic orders.
+type zooKeeperCluster struct {
+	*kafkatest.ZooKeeper
+	t       *testing.T
+	address string
+}
+
+func newZooKeeperCluster(t *testing.T, versions kfake.Opt) zooKeeperCluster {
+	fake := kafkatest.NewCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "orders", "__consumer_offsets"), versions)
+	client := fake.NewClient(t)
+	if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Timestamp: time.Now().Add(-time.Hour)}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	var offsets kadm.Offsets
+	offsets.AddOffset("orders", 0, 0, -1)
+	if err := kadm.NewClient(client).CommitAllOffsets(t.Context(), "g", offsets); err != nil {
+		t.Fatal(err)
+	}
+	return zooKeeperCluster{fake.NewZooKeeper(t, kmsg.DescribeConfigs), t, fake.ListenAddrs()[0]}
+}
+
+func (c zooKeeperCluster) run(command string) outcome {
+	c.t.Helper()
+	env := session.Environment{Dial: c.Dial, Getenv: func(string) string { return "" }}
+	return runIn(c.t, env, strings.Fields(command+" -b "+c.address)...)
+}
+
+func TestZooKeeperOutage(t *testing.T) {
+	for command, want := range map[string]string{
+		"group list --lag": "AGE", "group describe g": "AGE", "group explain g": "EMPTY", "group coordinator g": "yes",
+		"topic leaders": "orders", "impact --brokers-down 0": "orders", "elect preferred orders:0": "orders",
+	} {
+		t.Run(command, func(t *testing.T) {
+			kafkatest.InVirtualTime(t, func(t *testing.T) {
+				c := newZooKeeperCluster(t, kafkatest.WithoutKRaft())
+				healthy := c.run(command).wantStdout(want).wantNotInStderr("are not available").wantNotInStderr("may be down")
+				c.StopFor(time.Hour)
+				c.run(command + " --skip-topic-configs").wantCode(healthy.code).wantStdout(want).wantNotInStderr("may be down")
+				if got := c.Blocked(); got != 0 {
+					t.Errorf("got %d blocked threads with the flag, want 0", got)
+				}
+				c.run(command).wantCode(healthy.code).wantStdout(want).wantStderr("ZooKeeper may be down").wantStderr("--skip-topic-configs")
+				if got := c.Blocked(); got != 1 {
+					t.Errorf("got %d blocked threads, want 1", got)
+				}
+			})
+		})
+	}
+}
+
+func TestZooKeeperConfigsArriveOverASlowLink(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		c := newZooKeeperCluster(t, kafkatest.WithoutKRaft())
+		c.SetLatency(200*time.Millisecond, 0)
+		c.run("group list --lag").wantStdout("LOST-IN").wantNoStderr()
+		c.run("group explain g").wantNotInStderr("ZooKeeper")
+		c.run("topic leaders --under-min-isr").wantCode(exit.OK)
+	})
+}
+
+func TestSkipTopicConfigsLeavesThemUnknown(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		c := newZooKeeperCluster(t, kafkatest.WithoutKRaft())
+		const flag = " --skip-topic-configs"
+		c.run("group list --lag --max-lag 5" + flag).wantCode(exit.OK).wantNoStderr()
+		c.run("topic leaders --under-min-isr" + flag).wantCode(exit.Partial).wantStderr(flag)
+		c.run("group explain g -o json" + flag).wantStdout("topic configs are not read")
+		c.run("impact --brokers-down 0 -o json" + flag).wantStdout(`"underMinIsr": null`)
+		c.run("elect preferred orders:0" + flag).wantStderr("topic configs are not read")
+	})
+}
+
+func TestZooKeeperOnlyTablesOmitTheELRWarning(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		c := newZooKeeperCluster(t, kafkatest.WithoutKRaft())
+		c.run("topic leaders -o wide").wantNoStderr()
+		c.run("topic leaders -o json").wantStdout("eligible leader").wantStderr("eligible leader")
+		newZooKeeperCluster(t, kfake.MaxVersions(kversion.V3_6_0())).run("topic leaders").wantStderr("eligible leader")
+	})
+}

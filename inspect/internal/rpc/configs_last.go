@@ -1,0 +1,57 @@
+package rpc
+
+import (
+	"maps"
+	"sync"
+	"time"
+)
+
+// lastConfigsMaxAge bounds the memory for deleted topics. Nothing expires during an outage.
+const lastConfigsMaxAge = 24 * time.Hour
+
+// lastConfigs has the topic configs that were last read, for use while ZooKeeper may be down.
+type lastConfigs struct {
+	mu     sync.Mutex
+	values map[configKey]lastConfig
+}
+
+type configKey struct{ topic, name string }
+
+type lastConfig struct {
+	value  string
+	readAt time.Time
+}
+
+// store records the values that were read.
+func (l *lastConfigs) store(byTopic map[string]map[string]string) {
+	if len(byTopic) == 0 {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.values == nil {
+		l.values = map[configKey]lastConfig{}
+	}
+	now := time.Now()
+	maps.DeleteFunc(l.values, func(_ configKey, c lastConfig) bool { return now.Sub(c.readAt) > lastConfigsMaxAge })
+	for topic, values := range byTopic {
+		for name, value := range values {
+			l.values[configKey{topic, name}] = lastConfig{value, now}
+		}
+	}
+}
+
+// load returns the named values of a topic, or nil unless it has all of them.
+func (l *lastConfigs) load(topic string, names []string) map[string]string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	values := make(map[string]string, len(names))
+	for _, name := range names {
+		last, ok := l.values[configKey{topic, name}]
+		if !ok {
+			return nil
+		}
+		values[name] = last.value
+	}
+	return values
+}
