@@ -32,3 +32,19 @@ func TestPredictionsDoNotGuessSkippedConfigs(t *testing.T) {
 		}
 	}
 }
+
+// A replica that leaves the ISR stays eligible only below min.insync.replicas.
+func TestPredictionsDoNotGuessEligibleReplicas(t *testing.T) {
+	c := predict.Cluster{
+		ELR: true, Brokers: []predict.Broker{{ID: 1}, {ID: 2}},
+		Partitions: []predict.Partition{{Topic: "a", Leader: 1, Replicas: []int32{1, 2}, ISR: []int32{1, 2}, Unclean: true}},
+	}
+	run := func(c predict.Cluster) (predict.Rolling, error) {
+		outcome, err := predict.Run(c, predict.Stop(2), predict.Stop(1), predict.Return(2))
+		return predict.Rolling{Outcome: outcome}, err
+	}
+	guessed, err := run(c)
+	if err != nil || !leadersDependOnConfigs(guessed, c, run) {
+		t.Errorf("got %+v and %v, want an election that depends on the configs", guessed.Partitions, err)
+	}
+}
