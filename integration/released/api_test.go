@@ -3323,3 +3323,9 @@ func TestAPIOf_26b1b8a6(t *testing.T) {
 	var _ *bool = &new(inspect.GroupDetails).AwaitFailover
 	tagged(t, *new(explain.Progress), "AtLeast", "json:\"atLeast,omitempty\"")
 }
+
+func TestAPIOf_fa8742f0(t *testing.T) {
+	var _ **int64 = &new(explain.OffsetHistory).CommittedAtFirstPoll
+	var _ *int = &new(member.ElectionConfig).StepDownAfter
+	var _ func(*membertest.Member) = (*membertest.Member).Crash
+}

@@ -7,12 +7,7 @@ import (
 )
 
 // known lists the differences from the latest release. Empty it when the next release becomes the baseline.
-var known = []difference{{
-	sentence: "If `Interrupted` has returned true because of a revocation or a shutdown, the member ignores a nil result, and commits only the records that were marked.",
-	releases: []string{"26b1b8a6"},
-	programs: "style=loop repeats-interrupted=true",
-	largest:  measurements{duplicates: 4000}, // the interrupted calls can hold all rows
-}}
+var known []difference
 
 // A difference is an intended change that makes some programs worse off.
 type difference struct {
