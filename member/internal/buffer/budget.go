@@ -7,17 +7,19 @@ const (
 	// records that compress well reach it.
 	assumedExpansion = 128
 
-	// fetchGrowth is how many times larger than any recent response a fetch may be.
+	// fetchGrowth is how many times larger than any recent response a fetch may be. Three round trips then
+	// lead from the first fetch to about mostRoom.
 	fetchGrowth = 4
 
-	// handledPeriod is the shortest time over which handled records are counted. It covers a paced poll.
-	handledPeriod = maxPollDelay * 5 / 4
+	// handledPeriod is the shortest time over which handled records are counted. It exceeds maxPollDelay.
+	handledPeriod = 125 * time.Millisecond
+
+	// roomFactor is how much more than the handled records is fetched, so that fetches grow until the handlers are
+	// the bottleneck. While the queues are full, it is how much less.
+	roomFactor = 2
 
 	// minRoom keeps a small BufferBytes from making fetches so small that they cost speed, but save little memory.
 	minRoom = 1 << 20
-
-	// samplesPerBuffer sets how many records the expansion is measured over. One odd batch must not decide it.
-	samplesPerBuffer = 16
 )
 
 // A budget decides how much memory the next responses of all brokers may take together, after decompression.
@@ -52,7 +54,7 @@ func (b *budget) observeResponse(bytes int64) {
 // observeBatch reports whether the expansion may have changed.
 func (b *budget) observeBatch(batch volume) (changed bool) {
 	b.sample.add(batch)
-	if b.sample.memory < b.buffer.size/samplesPerBuffer {
+	if b.sample.memory < sampleLevel.of(b.buffer.size) {
 		return b.expansion.get() == 0
 	}
 	b.latest = b.sample.expansion()
@@ -75,7 +77,7 @@ func (b *budget) perBroker(memory int64) int64 { return b.toWire(memory / b.brok
 
 // free returns the memory that the queues leave for responses. It is negative if they are overfull.
 func (b *budget) free() int64 {
-	ceiling := b.buffer.size + b.buffer.size/4
+	ceiling := targetLevel.of(b.buffer.size)
 	if b.buffer.takesWholeFetches() { // a few large calls fill the buffer, and other partitions need records too
 		ceiling += b.buffer.size
 	}
@@ -87,8 +89,12 @@ func (b *budget) free() int64 {
 func (b *budget) room() int64 {
 	size := b.buffer.size
 	handled := b.handled()
-	wanted := clamp(2*handled, size/8, size*5/8)
-	replacement := clamp(handled/2, size/64, size/4)
+	wanted := handled * roomFactor
+	if b.buffer.awaitsFetches() { // one broker may have all the records, but gets only its part of the room
+		wanted *= b.brokers
+	}
+	wanted = clamp(wanted, usualRoom.of(size), mostRoom.of(size))
+	replacement := clamp(handled/roomFactor, leastRoom.of(size), mostReplacement.of(size))
 	return max(min(wanted, b.free()), replacement, minRoom)
 }
 
@@ -104,19 +110,17 @@ func (b *budget) handled() int64 {
 
 // limit returns the total limit of a fetch, given the partition limit and the size of a producer batch.
 func (b *budget) limit(partition, batch int64) int64 {
-	limit := max(b.perBroker(b.room()), b.forOnePartition(partition, batch))
+	limit := max(b.perBroker(b.room()), b.forOnePartition(partition))
 	return min(align(limit, partition, batch), b.growthLimit())
 }
 
 // forOnePartition returns the limit that one partition needs, even if the other brokers have nothing to send.
-func (b *budget) forOnePartition(partition, batch int64) int64 {
+func (b *budget) forOnePartition(partition int64) int64 {
 	if b.buffer.takesWholeFetches() {
 		return min(partition, b.toWire(b.buffer.size))
 	}
 	unused := b.free() - b.buffer.pending.Load()
-	demanded := min(partition, b.toWire(b.buffer.demand.fetchBytes.get()), b.perBroker(unused))
-	oneBatch := min(batch, b.perBroker(b.buffer.size/4))
-	return max(demanded, oneBatch)
+	return min(partition, b.toWire(b.buffer.demand.fetchBytes.get()), b.perBroker(unused))
 }
 
 // growthLimit keeps fetches small while responses are. The expansion of live traffic says little about that of a
@@ -126,14 +130,12 @@ func (b *budget) growthLimit() int64 {
 	return max(first, fetchGrowth*b.response.get())
 }
 
-// align rounds a total limit down, so that it cuts off neither a partition's records nor a batch. After whole
-// partitions, it leaves a gap that is too small for a backlog, so that quiet partitions need not wait for their turn.
+// align rounds a total limit down, so that it cuts off neither a partition's records nor a batch.
 func align(limit, partition, batch int64) int64 {
 	if limit < partition {
 		return roundDown(limit, batch)
 	}
-	gap := min(batch/2, minPartitionFetchBytes)
-	return roundDown(limit, max(partition, batch)) + gap
+	return roundDown(limit, max(partition, batch))
 }
 
 // roundDown returns a multiple of unit, unless n is less than one.

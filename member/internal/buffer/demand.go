@@ -103,11 +103,15 @@ func isRecent(at *time.Time) bool { return at != nil && time.Since(*at) < behind
 // IsBehind reports whether the handlers do not keep up with the fetches.
 func (b *Buffer) IsBehind() bool { return isBehind(b.queued.Load(), b.size) || b.demand.wasBehind() }
 
+// awaitsFetches reports whether the fetches are the bottleneck. Only then are larger ones worth their risk: they
+// would overfill the buffer if a burst compressed much better than the records before it.
+func (b *Buffer) awaitsFetches() bool { return b.demand.backlogs() > 0 && !b.IsBehind() }
+
 // fetchBytes returns how much memory one fetch should bring for each partition. limited is false while the member
 // keeps up.
 func (b *Buffer) fetchBytes() (bytes int64, limited bool) {
 	if b.demand.backlogs() == 0 {
-		return b.share.Load() / fetchesPerShare, b.queued.Load() > b.size/2
+		return 0, false
 	}
 	share := b.backlogShare()
 	if b.demand.isSpreading() { // the partitions that have not had their turn may need their shares too
@@ -132,14 +136,12 @@ func (b *Buffer) ShouldAwaitDemand() bool {
 	if b.takesWholeFetches() || !d.flowing.Load() || !d.isMet() {
 		return false
 	}
-	speed := d.speed.get()
-	isUnknown := speed == 0
-	return isUnknown || b.outrunsResume(speed)
+	return b.outrunsResume(d.speed.get())
 }
 
 // outrunsResume reports whether a handler with that speed could empty its queue after a pause, before records arrive.
 func (b *Buffer) outrunsResume(speed float64) bool {
-	return speed*resumeTime.Seconds() >= float64(b.limit(false)/2)
+	return speed*resumeTime.Seconds() >= float64(b.limit()/2)
 }
 
 // AwaitDemand waits briefly until a partition with a backlog needs records.

@@ -11,11 +11,14 @@
 //   - Pacing. Polls wait briefly while fast handlers have enough of their backlog queued, or while a
 //     backlog in many partitions fills the buffer.
 //   - Pausing. A partition is not fetched while it holds more than its limit: an even share, or
-//     what the others leave free. A paced partition may hold half as much again.
+//     what the others leave free. A partition with a fast handler can also get a loan, so that it has
+//     records until a pause has ended.
 //   - Copying. Records point into the response that brought them, so one waiting record keeps a
 //     whole response alive. Once such responses waste much of the buffer, new records are copied.
 //   - Trimming. A broker returns at least one producer batch, however small the share is. If many
 //     partitions overshoot at once, the excess is dropped and fetched again later.
+//
+// levels.go has the amounts of memory at which these rules apply.
 //
 // A [Buffer] and a Sizer are safe for concurrent use. An [Account] is guarded by its partition.
 package buffer

@@ -1,12 +1,20 @@
 package buffer
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 const (
 	// gaugeMemory is about how much of a handler's time its speed is measured over.
 	gaugeMemory = 2 * time.Second
 	// gaugeShares likewise limits the bytes, so that a fast handler that slows down is noticed.
 	gaugeShares = 4
+
+	// fetchMargin is how much later than the last fetch the next one may arrive, before the handler runs out of records.
+	fetchMargin = 20 * time.Millisecond
+	// callsPerFetch keeps most calls full, although the last one of each fetch gets only the remainder.
+	callsPerFetch = 2
 )
 
 // A supply says whether a partition needs its next fetch.
@@ -20,11 +28,10 @@ const (
 	supplies
 )
 
-// An Arrival describes the records that a poll has returned for a partition, in bytes of memory.
+// An Arrival describes the records that a poll has returned for a partition.
 type Arrival struct {
-	Bytes   int64
-	Backlog int64 // an estimate for the records that follow them
-	Call    int64 // the size of a full handler call, if the handler pays for each call
+	HasBacklog bool  // the broker has further records
+	Call       int64 // the memory of a full handler call, if the handler pays for each call
 }
 
 // A gauge measures how fast a partition's records are finished, and how long it waits for more.
@@ -36,7 +43,7 @@ type gauge struct {
 	busy     time.Duration // while records were unfinished
 	busyAt   time.Time     // the end of that time
 
-	wait      time.Duration // the longest recent one, from a low supply to the next arrival
+	wait      time.Duration // the last one, from a low supply to the next arrival
 	waitingAt time.Time
 	paused    bool // since the last arrival, so the wait may include a fetch without the partition
 }
@@ -51,7 +58,7 @@ func (g *gauge) advance(now time.Time, wasBusy bool) {
 
 func (g *gauge) arrive(now time.Time, arrival Arrival) {
 	if g.supply == low && !g.paused {
-		g.wait = max(g.wait-g.wait/8, now.Sub(g.waitingAt))
+		g.wait = now.Sub(g.waitingAt)
 	}
 	g.last = arrival
 	g.waitingAt = now
@@ -72,9 +79,7 @@ func (g *gauge) speed() float64 { return float64(g.finished) / max(g.busy, time.
 
 // fetchBytes returns how much each fetch has to bring to keep the handler busy.
 func (g *gauge) fetchBytes() int64 {
-	const margin = 20 * time.Millisecond
-	cycle := g.wait + g.wait/3 + margin
-	needed := max(g.speed()*cycle.Seconds(), float64(2*g.last.Call))
-	available := g.last.Bytes + g.last.Backlog
-	return int64(min(needed, float64(2*available)))
+	cycle := g.wait + fetchMargin
+	handled := min(g.speed()*cycle.Seconds(), math.MaxInt32)
+	return max(int64(handled), callsPerFetch*g.last.Call)
 }

@@ -74,8 +74,8 @@ func TestRemovingRecordsGivesThePositionAfterThem(t *testing.T) {
 		q.pass(kgo.EpochOffset{Offset: 7}) // transaction markers
 		taken := q.take(c.n)
 		taken.Memory.Free()
-		if got := taken.Next; got.Offset != c.position || int64(q.count()) != c.left || queueRoom-q.memory.Room() != c.use*recordSize {
-			t.Errorf("%d removed: got position %d, %d records and %d bytes; want %d, %d and %d", c.n, got, q.count(), queueRoom-q.memory.Room(), c.position, c.left, c.use*recordSize)
+		if got := taken.Next; got.Offset != c.position || int64(q.count()) != c.left || queueRoom-q.memory.Room(true) != c.use*recordSize {
+			t.Errorf("%d removed: got position %d, %d records and %d bytes; want %d, %d and %d", c.n, got, q.count(), queueRoom-q.memory.Room(true), c.position, c.left, c.use*recordSize)
 		}
 	}
 }
@@ -84,15 +84,15 @@ func TestOnlyTheLastEntryOfABatchPassesItsMarkers(t *testing.T) {
 	q := queueOf(0, 2)
 	q.pass(kgo.EpochOffset{Offset: 4})
 	for offset, next := range []int64{1, 4} {
-		held := queueRoom - q.memory.Room()
+		held := queueRoom - q.memory.Room(true)
 		e := q.take(1)
 		e.Memory.Free()
 		if e.Records[0].Offset != int64(offset) || e.Next.Offset != next || held != 2*recordSize {
 			t.Errorf("got offset %d and position %d with %d bytes held, want %d, %d and the whole batch", e.Records[0].Offset, e.Next.Offset, held, offset, next)
 		}
 	}
-	if !q.isEmpty() || q.memory.Room() != queueRoom {
-		t.Errorf("got %d records and %d bytes in the end, want none", q.count(), queueRoom-q.memory.Room())
+	if !q.isEmpty() || q.memory.Room(true) != queueRoom {
+		t.Errorf("got %d records and %d bytes in the end, want none", q.count(), queueRoom-q.memory.Room(true))
 	}
 }
 
@@ -115,8 +115,8 @@ func TestTruncationDropsOnlyQueuedRecords(t *testing.T) {
 			t.Errorf("%s: got the batches %v, want %v", name, boundsOf(t, q), c.want)
 		}
 		taken.Memory.Free()
-		if q.clear(); !q.isEmpty() || q.memory.Room() != queueRoom {
-			t.Errorf("%s: got %d bytes in a cleared queue, want 0", name, queueRoom-q.memory.Room())
+		if q.clear(); !q.isEmpty() || q.memory.Room(true) != queueRoom {
+			t.Errorf("%s: got %d bytes in a cleared queue, want 0", name, queueRoom-q.memory.Room(true))
 		}
 	}
 }

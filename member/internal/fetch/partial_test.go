@@ -91,7 +91,7 @@ func withWaitingResponse(t *testing.T, partitions int32, test func(*testing.T, *
 		f.cfg.Buffer.FollowDemand(true)
 		size := f.cfg.Buffer.Share()
 		account := f.cfg.Buffer.NewAccount()
-		account.NoteArrival(buffer.Arrival{Bytes: size / 4, Backlog: size})
+		account.NoteArrival(buffer.Arrival{HasBacklog: true})
 		account.Allocate(1, size/4, nil)
 		test(t, f)
 	})
