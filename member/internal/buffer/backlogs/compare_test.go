@@ -33,6 +33,8 @@ var measures = []measure{
 	{"blocked", func(r result) float64 { return float64(r.Blocked) }, 1, 0},
 	{"calls", func(r result) float64 { return float64(r.Calls) }, 1.1, 0},
 	{"quiet wait", func(r result) float64 { return r.QuietWait.Seconds() }, 1, 0.1},
+	{"live lag", func(r result) float64 { return r.LiveLag.Seconds() }, 1.1, 1},
+	{"longest gap", func(r result) float64 { return r.LongestGap.Seconds() }, 1.5, 1},
 	{"buffered", func(r result) float64 { return r.Buffered }, 1.1, 0},
 	{"dials", func(r result) float64 { return float64(r.Dials) }, 1, 0},
 	{"fetches", func(r result) float64 { return float64(r.Fetches) }, 1, 0},
@@ -97,7 +99,7 @@ func TestCompare(t *testing.T) {
 		t.Skip("compare.sh runs this test")
 	}
 	const mostRuns = 3 // a seed determines neither the jitter nor the order of goroutines
-	var all, keepingUp, wholeFetches, ownLimits, smallBatches, largeBatches comparison
+	var all, mixes, keepingUp, wholeFetches, ownLimits, smallBatches, largeBatches comparison
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		w := drawWorkload(seed)
 		var runs comparison
@@ -119,6 +121,8 @@ func TestCompare(t *testing.T) {
 		all.add(runs.before[0], runs.after[0])
 		class := &largeBatches
 		switch {
+		case len(w.liveTopics) > 0:
+			class = &mixes
 		case w.keepsUp():
 			class = &keepingUp
 		case w.style.takesWholeFetches():
@@ -136,6 +140,17 @@ func TestCompare(t *testing.T) {
 	wholeFetches.print("Calls take whole fetches")
 	ownLimits.print("The user has set fetch limits")
 	keepingUp.print("The member keeps up")
+	mixes.print("With live topics")
+	fmt.Printf("  over %v behind: %d → %d\n", toleratedLag, countLagging(mixes.before), countLagging(mixes.after))
+}
+
+func countLagging(results []result) (n int) {
+	for _, r := range results {
+		if r.LiveLag > toleratedLag {
+			n++
+		}
+	}
+	return n
 }
 
 func drainWithRelease(t *testing.T, seed int) (r result) {

@@ -26,10 +26,12 @@ const ackTime = 20 * time.Millisecond
 
 // A result is what it cost to drain a workload.
 type result struct {
-	Fetched      float64       // bytes, per byte of the busy partitions
+	Fetched      float64       // bytes, per byte of the busy and the live partitions
 	Decoded      float64       // likewise for records; the difference is batches that the broker cut off
-	Drain        time.Duration // from the first write, including the member's start
+	Drain        time.Duration // of the main topic, from its first write, including the member's start
 	QuietWait    time.Duration // the longest
+	LiveLag      time.Duration // the age of the oldest unhandled record of a live topic, after liveTime
+	LongestGap   time.Duration // between two records of a busy partition, or before its first
 	Buffered     float64       // the most decoded records in kgo and the queues, in buffers
 	InFlight     float64       // the largest response of each broker together, in buffers
 	Latency      time.Duration // the mean time from a batch's write until its first record is handled
@@ -46,45 +48,87 @@ type result struct {
 type run struct {
 	workload
 	t           *testing.T
-	logs        []log
+	logs        []log // of the main topic
+	live        map[string]*liveProgress
+	liveUntil   time.Time
 	recordTimes []time.Duration
 	member      *member.Member
 	created     chan struct{} // closed when member is set
 	drained     chan struct{}
 	polling     atomic.Bool  // a poll has begun, and has had no record yet
 	inClient    atomic.Int64 // records that kgo has decoded, and neither returned nor discarded
+	polled      atomic.Int64 // records since sampledAt
 
 	mu            sync.Mutex
 	result        result
-	left          int64   // records of the busy partitions
-	next          []int64 // offset, by partition
+	left          int64       // records of the busy partitions
+	liveLeft      int64       // records of the live topics
+	next          []int64     // offset, by partition
+	handledAt     []time.Time // by partition
 	read, decoded int
 	total         int64 // records of the busy partitions
 	queued        int   // records, at the last response
+	sampled       int   // queued records, at sampledAt
+	sampledAt     time.Time
 	hungUntil     time.Time
 	waited        time.Duration       // the sum for Latency
 	responses     map[int32]*response // by broker
 }
 
+// A liveProgress is the state of a live topic.
+type liveProgress struct {
+	logs       []log
+	recordTime time.Duration
+	next       []int64 // offset, by partition; the run's lock guards it
+}
+
 // A response counts the records in a broker's responses.
 type response struct{ last, largest int }
 
+func newRun(t *testing.T, w workload, topics []topic) *run {
+	logs := topics[0].logs
+	r := &run{
+		workload:  w,
+		t:         t,
+		logs:      logs,
+		live:      make(map[string]*liveProgress),
+		liveUntil: time.Now().Add(liveTime),
+		created:   make(chan struct{}),
+		drained:   make(chan struct{}),
+		next:      make([]int64, len(logs)),
+		responses: make(map[int32]*response),
+	}
+	for p, l := range logs[:w.busy] {
+		r.recordTimes = append(r.recordTimes, w.recordTime(int32(p)))
+		r.handledAt = append(r.handledAt, l[0].written)
+		r.left += l.end()
+	}
+	r.total = r.left
+	for i, topic := range topics[1:] {
+		r.live[topic.name] = &liveProgress{topic.logs, w.liveTopics[i].recordTime(w.recordBytes), make([]int64, len(topic.logs))}
+		for _, l := range topic.logs {
+			r.liveLeft += l.end()
+		}
+	}
+	return r
+}
+
 func drain(t *testing.T, w workload) (res result) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
-		logs, decompressor := newLogs(w)
-		cluster, link := serve(t, w, logs)
-		r := &run{workload: w, t: t, logs: logs, created: make(chan struct{}), drained: make(chan struct{}), next: make([]int64, len(logs))}
-		r.responses = make(map[int32]*response)
+		topics, decompressor := newTopics(w)
+		cluster, link := serve(t, w, topics)
+		r := newRun(t, w, topics)
+		records := r.left + r.liveLeft
 		stored, batches := 0, 0
-		for p, l := range logs[:w.busy] {
-			r.recordTimes = append(r.recordTimes, w.recordTime(int32(p)))
-			r.left += l.end()
+		for _, l := range r.logs[:w.busy] {
 			batches += len(l)
-			for _, e := range l {
-				stored += len(e.batch)
+			stored += l.bytes()
+		}
+		for _, topic := range r.live {
+			for _, l := range topic.logs {
+				stored += l.bytes()
 			}
 		}
-		r.total = r.left
 		if w.arrival == assigned {
 			startOwner(t, cluster)
 		}
@@ -100,12 +144,11 @@ func drain(t *testing.T, w workload) (res result) {
 		counts := link.Counts()
 		res = r.result
 		res.Fetched = float64(r.read) / float64(stored)
-		res.Decoded = float64(r.decoded) / float64(r.total)
+		res.Decoded = float64(r.decoded) / float64(records)
 		res.Latency = r.waited / time.Duration(batches)
 		for _, response := range r.responses {
 			res.InFlight += float64(response.largest) / float64(r.recordsPerBuffer())
 		}
-		res.Drain = time.Since(logs[0][0].written)
 		res.Fetches = counts.Requests[kmsg.Fetch]
 		res.Dials = counts.Dials
 		res.Transactions = counts.Requests[kmsg.EndTxn]
@@ -122,22 +165,35 @@ func checkMemory(t *testing.T, w workload, got result) {
 	}
 }
 
-func serve(t *testing.T, w workload, logs []log) (*kafkatest.Cluster, *greynet.Link) {
+func serve(t *testing.T, w workload, topics []topic) (*kafkatest.Cluster, *greynet.Link) {
 	t.Cleanup(func() { time.Sleep(time.Minute) }) // for the fetches that brokers still hold
-	cluster := kafkatest.NewCluster(t, kfake.NumBrokers(w.brokers), kfake.SeedTopics(int32(len(logs)), "in"), kfake.SeedTopics(1, "out"))
-	for p := range logs {
-		if err := cluster.MoveTopicPartition("in", int32(p), int32(p%w.brokers)); err != nil {
-			t.Fatal(err)
+	opts := []kfake.Opt{kfake.NumBrokers(w.brokers), kfake.SeedTopics(1, "out")}
+	for _, topic := range topics {
+		opts = append(opts, kfake.SeedTopics(int32(len(topic.logs)), topic.name))
+	}
+	cluster := kafkatest.NewCluster(t, opts...)
+	all := &catalog{logs: make(map[string][]log), names: make(map[[16]byte]string), isStuck: w.isStuck}
+	for _, topic := range topics {
+		all.logs[topic.name] = topic.logs
+		all.names[cluster.TopicInfo(topic.name).TopicID] = topic.name
+		for p := range topic.logs {
+			if err := cluster.MoveTopicPartition(topic.name, int32(p), int32(p%topic.leaders)); err != nil {
+				t.Fatal(err)
+			}
 		}
+	}
+	quotas := make([]quota, w.brokers)
+	for i := range quotas {
+		quotas[i].rate = w.quota
 	}
 	began := time.Now()
 	link := greynet.New(func(ctx context.Context, c *greynet.Conn) (greynet.Broker, error) {
-		refuses := slices.Contains(cluster.ListenAddrs()[:w.refusing], c.Address)
-		if refuses && time.Since(began) >= idleTime {
+		node := slices.Index(cluster.ListenAddrs(), c.Address)
+		if node < w.refusing && time.Since(began) >= idleTime {
 			return nil, errors.New("too many connections")
 		}
 		conn, err := cluster.Dial(ctx, "tcp", c.Address)
-		return &broker{fake: conn, logs: logs, isStuck: w.isStuck}, err
+		return &broker{catalog: all, fake: conn, quota: &quotas[node], sessionless: node < w.sessionless}, err
 	})
 	t.Cleanup(link.Close)
 	link.SetLatency(w.roundTrip, w.roundTrip/20)
@@ -146,7 +202,7 @@ func serve(t *testing.T, w workload, logs []log) (*kafkatest.Cluster, *greynet.L
 
 // startOwner starts a member that sees no records, and leaves when they are written.
 func startOwner(t *testing.T, cluster *kafkatest.Cluster) {
-	cfg := member.Config{Group: "g", Topics: []string{"in"}, Client: cluster.Client()}
+	cfg := member.Config{Group: "g", Topics: []string{mainTopic}, Client: cluster.Client()}
 	cfg.Logger = slog.New(slog.DiscardHandler)
 	owner, err := member.New(cfg)
 	if err != nil {
@@ -162,8 +218,11 @@ func startOwner(t *testing.T, cluster *kafkatest.Cluster) {
 }
 
 func (r *run) start(client []kgo.Opt) {
-	cfg := member.Config{Group: "g", Topics: []string{"in"}, Client: client, BufferBytes: int64(r.bufferBytes + r.extraBytes)}
+	cfg := member.Config{Group: "g", Topics: []string{mainTopic}, Client: client, BufferBytes: int64(r.bufferBytes + r.extraBytes)}
 	cfg.Logger = slog.New(slog.DiscardHandler)
+	for i := range r.liveTopics {
+		cfg.Topics = append(cfg.Topics, liveTopicName(i))
+	}
 	if r.arrival == assigned {
 		cfg.Traits.MaxPartitions = 1 // which is exceeded once the member is alone
 	}
@@ -229,17 +288,30 @@ func (r *run) handleOne(ctx context.Context, record *kgo.Record) error {
 }
 
 func (r *run) Handle(_ context.Context, records []*kgo.Record) error {
-	if r.isHung(records[0].Partition) {
+	first := records[0]
+	switch {
+	case first.Topic != mainTopic && r.style != sink:
+		time.Sleep(time.Duration(len(records)) * r.live[first.Topic].recordTime)
+	case r.isHung(first.Partition):
 		<-r.t.Context().Done()
 		return nil
+	default:
+		time.Sleep(r.nextCallTime(first.Partition))
 	}
-	time.Sleep(r.nextCallTime(records[0].Partition))
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.result.Calls++
 	r.result.LargestCall = max(r.result.LargestCall, len(records))
+	hadRecordsLeft := r.left+r.liveLeft > 0
 	for _, record := range records {
-		r.finishLocked(record.Partition, record.Offset)
+		if record.Topic == mainTopic {
+			r.finishLocked(record)
+		} else {
+			r.finishLiveLocked(record)
+		}
+	}
+	if hadRecordsLeft && r.left+r.liveLeft <= 0 {
+		close(r.drained)
 	}
 	return nil
 }
@@ -281,11 +353,27 @@ func (r *run) callTime(partition int32) time.Duration {
 	return time.Duration(min(usualRecords, fetched)) * r.recordTimes[partition]
 }
 
-func (r *run) finishLocked(partition int32, offset int64) {
-	if r.style != byKey && offset != r.next[partition] {
-		r.t.Errorf("%v: partition %d got offset %d, want %d", r.workload, partition, offset, r.next[partition])
+// advanceLocked checks the order of a topic's records.
+func (r *run) advanceLocked(next []int64, record *kgo.Record) {
+	if want := next[record.Partition]; r.style != byKey && record.Offset != want {
+		r.t.Errorf("%v: %s/%d got offset %d, want %d", r.workload, record.Topic, record.Partition, record.Offset, want)
 	}
-	r.next[partition] = offset + 1
+	next[record.Partition] = record.Offset + 1
+}
+
+func (r *run) finishLiveLocked(record *kgo.Record) {
+	topic := r.live[record.Topic]
+	r.advanceLocked(topic.next, record)
+	r.liveLeft--
+	if time.Now().After(r.liveUntil) {
+		written := topic.logs[record.Partition].from(record.Offset)[0].written
+		r.result.LiveLag = max(r.result.LiveLag, r.liveUntil.Sub(written))
+	}
+}
+
+func (r *run) finishLocked(record *kgo.Record) {
+	r.advanceLocked(r.next, record)
+	partition, offset := record.Partition, record.Offset
 	if r.isQuiet(partition) {
 		inLastWrite := r.style == sink && r.left < int64(r.maxBatch) // which waits to fill, whatever was fetched
 		if !inLastWrite {
@@ -296,9 +384,11 @@ func (r *run) finishLocked(partition int32, offset int64) {
 	if batch := r.logs[partition].from(offset)[0]; batch.offset == offset {
 		r.waited += time.Since(batch.written)
 	}
+	r.result.LongestGap = max(r.result.LongestGap, time.Since(r.handledAt[partition]))
+	r.handledAt[partition] = time.Now()
 	r.left--
 	if r.left == 0 {
-		close(r.drained)
+		r.result.Drain = time.Since(r.logs[0][0].written)
 	}
 }
 
@@ -315,6 +405,26 @@ func (r *run) OnBrokerRead(from kgo.BrokerMetadata, key int16, bytes int, _, _ t
 		return
 	}
 	<-r.created
+	r.sampleQueues()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.read += bytes
+	r.queued = r.sampled + int(r.polled.Load())
+	if r.responses[from.NodeID] == nil {
+		r.responses[from.NodeID] = new(response)
+	}
+	r.responses[from.NodeID].last = 0
+}
+
+// sampleQueues reads the member's partitions unless little has changed, because that takes longer than a small fetch.
+func (r *run) sampleQueues() {
+	r.mu.Lock()
+	isRecent := time.Since(r.sampledAt) < time.Second
+	r.mu.Unlock()
+	if isRecent && int(r.polled.Load()) < r.recordsPerBuffer()/32 {
+		return
+	}
+	r.polled.Store(0)
 	queued, blocked := 0, 0
 	for _, p := range r.member.Partitions() {
 		queued += p.Queued
@@ -324,13 +434,8 @@ func (r *run) OnBrokerRead(from kgo.BrokerMetadata, key int16, bytes int, _, _ t
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.read += bytes
-	r.queued = queued
+	r.sampled, r.sampledAt = queued, time.Now()
 	r.result.Blocked = max(r.result.Blocked, blocked)
-	if r.responses[from.NodeID] == nil {
-		r.responses[from.NodeID] = new(response)
-	}
-	r.responses[from.NodeID].last = 0
 }
 
 func (r *run) OnFetchBatchRead(from kgo.BrokerMetadata, _ string, _ int32, m kgo.FetchBatchMetrics) {
@@ -357,4 +462,7 @@ func (r *run) OnFetchRecordUnbuffered(_ *kgo.Record, polled bool) {
 		time.Sleep(time.Nanosecond)
 	}
 	r.inClient.Add(-1)
+	if polled {
+		r.polled.Add(1)
+	}
 }
