@@ -333,6 +333,8 @@ type SightChange struct {
 	//     groups whose partition of __consumer_offsets has no leader;
 	//   - "controllers": the active controller, polled through the controllers' own listeners;
 	//   - "elr": the eligible leader replicas of under-replicated partitions;
+	//   - "configs": topic configs, while ZooKeeper may be down. They are read only for a stall, so
+	//     the recovery is reported with a later stall;
 	//   - "log": the records of __consumer_offsets;
 	//   - "topic NAME" or "group NAME": a single topic or group.
 	Part string `json:"part"`
