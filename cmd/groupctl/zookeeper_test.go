@@ -19,8 +19,9 @@ import (
 // A zooKeeperCluster has the group g with lag in the topic orders.
 type zooKeeperCluster struct {
 	*kafkatest.ZooKeeper
-	t       *testing.T
-	address string
+	t           *testing.T
+	address     string
+	environment map[string]string
 }
 
 func newZooKeeperCluster(t *testing.T, versions kfake.Opt) zooKeeperCluster {
@@ -34,12 +35,12 @@ func newZooKeeperCluster(t *testing.T, versions kfake.Opt) zooKeeperCluster {
 	if err := kadm.NewClient(client).CommitAllOffsets(t.Context(), "g", offsets); err != nil {
 		t.Fatal(err)
 	}
-	return zooKeeperCluster{fake.NewZooKeeper(t, kmsg.DescribeConfigs), t, fake.ListenAddrs()[0]}
+	return zooKeeperCluster{ZooKeeper: fake.NewZooKeeper(t, kmsg.DescribeConfigs), t: t, address: fake.ListenAddrs()[0]}
 }
 
 func (c zooKeeperCluster) run(command string) outcome {
 	c.t.Helper()
-	env := session.Environment{Dial: c.Dial, Getenv: func(string) string { return "" }}
+	env := session.Environment{Dial: c.Dial, Getenv: func(name string) string { return c.environment[name] }}
 	return runIn(c.t, env, strings.Fields(command+" -b "+c.address)...)
 }
 
@@ -83,9 +84,40 @@ func TestSkipTopicConfigsLeavesThemUnknown(t *testing.T) {
 		c.run("group list --lag --max-lag 5" + flag).wantCode(exit.OK).wantNoStderr()
 		c.run("topic leaders --under-min-isr" + flag).wantCode(exit.Partial).wantStderr(flag)
 		c.run("group explain g -o json" + flag).wantStdout("topic configs are not read")
-		c.run("impact --brokers-down 0 -o json" + flag).wantStdout(`"underMinIsr": null`)
+		c.run("impact --brokers-down 0 -o json" + flag).wantCode(exit.Partial).wantStdout(`"underMinIsr": null`)
 		c.run("elect preferred orders:0" + flag).wantStderr("topic configs are not read")
 	})
+}
+
+func TestZooKeeperOutageKeepsTheExitCodesOfLagChecks(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		c := newZooKeeperCluster(t, kafkatest.WithoutKRaft())
+		c.StopFor(time.Hour)
+		for _, command := range []string{"group list --lag", "group describe g"} {
+			for _, flag := range []string{"", " --skip-topic-configs"} {
+				c.run(command + flag + " --max-lag 5 --max-age 2h").wantCode(exit.OK)
+				c.run(command + flag + " --max-lag 0").wantCode(exit.LimitExceeded)
+				c.run(command + flag + " --max-age 5m").wantCode(exit.LimitExceeded)
+			}
+		}
+	})
+}
+
+func TestSkipTopicConfigsAsASetting(t *testing.T) {
+	profiles := files(t, map[string]string{"profiles": "[cron]\nskip-topic-configs = true\n"}) + "/profiles"
+	for name, value := range map[string]string{"GROUPCTL_PROFILE": "cron", "GROUPCTL_SKIP_TOPIC_CONFIGS": "true"} {
+		kafkatest.InVirtualTime(t, func(t *testing.T) {
+			c := newZooKeeperCluster(t, kafkatest.WithoutKRaft())
+			c.environment = map[string]string{profilesVariable: profiles, name: value}
+			c.StopFor(time.Hour)
+			c.run("group list --lag").wantCode(exit.OK).wantNoStderr()
+			c.run("demo").wantStdout("$ groupctl topic leaders")
+			if got := c.Blocked(); got != 0 {
+				t.Errorf("%s: got %d blocked threads, want 0", name, got)
+			}
+			c.run("topic leaders --skip-topic-configs=false").wantStderr("ZooKeeper may be down")
+		})
+	}
 }
 
 func TestZooKeeperOnlyTablesOmitTheELRWarning(t *testing.T) {

@@ -52,7 +52,7 @@ func On(ctx context.Context, seeds []string, dial Dialer) (*Engine, error) {
 		return nil, fmt.Errorf("invalid broker addresses %s: %w", strings.Join(seeds, ","), err)
 	}
 	e.seeds, e.dial = seeds, dial
-	e.real = &realCluster{client: client, admin: kadm.NewClient(client), inspect: inspect.New(client, inspect.CreateInternalTopics(), inspect.SkipMinISR())}
+	e.real = &realCluster{client: client, admin: kadm.NewClient(client), inspect: inspect.New(client, inspect.CreateInternalTopics(), inspect.SkipTopicConfigs())}
 	// Only the error matters: it explains an unreachable address.
 	_, err = e.real.inspect.Partitions(ctx, e.topic)
 	if err == nil {

@@ -3,9 +3,9 @@ package demo
 import (
 	"context"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -99,7 +99,7 @@ func runInTerminal(ctx context.Context, s *session.Session, run Runner, brokers 
 		Brokers:  brokers,
 		Reach:    s.Timeout(),
 		Dial:     s.Dial,
-		Groupctl: inProcess(run, s.Timeout()),
+		Groupctl: inProcess(run, s),
 		Out:      s.Stdout,
 		Colour:   output.IsTerminal(s.Stdout) && s.Getenv("NO_COLOR") == "" && s.Getenv("TERM") != "dumb",
 	})
@@ -111,10 +111,14 @@ func runInTerminal(ctx context.Context, s *session.Session, run Runner, brokers 
 
 // inProcess returns a function that runs other commands in this process. It hides the environment, so
 // that the user's profile and credentials do not apply.
-func inProcess(run Runner, timeout time.Duration) groupctlFunc {
+func inProcess(run Runner, s *session.Session) groupctlFunc {
+	flags := []string{"--timeout", s.Timeout().String()}
+	if s.Connector().SkipsTopicConfigs() {
+		flags = append(flags, "--skip-topic-configs")
+	}
 	return func(ctx context.Context, seeds []string, dial playground.Dialer, args ...string) (stdout, stderr string) {
 		var out, errs strings.Builder
-		args = append([]string{"-b", strings.Join(seeds, ","), "--timeout", timeout.String()}, args...)
+		args = slices.Concat([]string{"-b", strings.Join(seeds, ",")}, flags, args)
 		run(ctx, args, session.Environment{Stdout: &out, Stderr: &errs, Getenv: func(string) string { return "" }, Dial: dial})
 		return out.String(), errs.String()
 	}
