@@ -18,7 +18,8 @@
 //     and the broker accepts new connections.
 //
 // One [Hook] keeps the state of each broker. Rewinds, wake-ups and the check for dropped connections read it.
+// It also orders the partitions of each fetch by their wait; see turns.
 //
 // Locks are taken in this order: the poll gate, error recovery, the Fetcher or its resumptions, a partition. None
-// is held during an event. The locks of the [Hook] are taken last.
+// is held during an event. The locks of the [Hook] are taken last: its own, and then that of its sizer or its turns.
 package fetch
