@@ -49,6 +49,16 @@ func TestLoanCoversAPause(t *testing.T) {
 	}
 }
 
+func TestLoanRemainsAvailableAfterAnotherPartitionOvershoots(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := overfull()
+		receive(handling(b, 30*MiB), delivery{bytes: 30 * MiB})
+		if got := handling(b, 30*MiB).Room(false); got != 5*MiB {
+			t.Errorf("got room for %d bytes, want a share and a quarter of the loans", got)
+		}
+	})
+}
+
 func TestLoansOfHungHandlersCountUntilTheyAreFreed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := overfull()

@@ -52,5 +52,6 @@ func (s *batchStats) size() int64 { return s.largest.get() + batchHeaderBytes }
 // a broker sends the start of the batch that exceeds the limit, and again with the next fetch.
 func (s *batchStats) limitFor(memory int64) int64 {
 	limit := int64(float64(max(memory, minPartitionFetchBytes)) / s.expansion)
+	limit = clamp(minPartitionFetchBytes, limit, 2*limit) // a cut-off batch would waste much of a small one
 	return max(limit/s.size(), 1) * s.size()
 }

@@ -7,12 +7,13 @@ const (
 	// records that compress well reach it.
 	assumedExpansion = 128
 
-	// fetchGrowth is how many times larger than any recent response a fetch may be. Three round trips then
-	// lead from the first fetch to about mostRoom.
+	// fetchGrowth is how many times larger than any recent response a fetch may be. Fetches then reach
+	// their full size in about three round trips.
 	fetchGrowth = 4
 
-	// handledPeriod is the shortest time over which handled records are counted. It exceeds maxPollDelay.
-	handledPeriod = 125 * time.Millisecond
+	// handledPeriod is the shortest time over which handled records are counted. It covers a paced poll and its
+	// fetch, so that pacing does not shrink the fetches.
+	handledPeriod = maxPollDelay + 25*time.Millisecond
 
 	// roomFactor is how much more than the handled records is fetched, so that fetches grow until the handlers are
 	// the bottleneck. While the queues are full, it is how much less.
@@ -110,17 +111,19 @@ func (b *budget) handled() int64 {
 
 // limit returns the total limit of a fetch, given the partition limit and the size of a producer batch.
 func (b *budget) limit(partition, batch int64) int64 {
-	limit := max(b.perBroker(b.room()), b.forOnePartition(partition))
+	limit := max(b.perBroker(b.room()), b.forOnePartition(partition, batch))
 	return min(align(limit, partition, batch), b.growthLimit())
 }
 
 // forOnePartition returns the limit that one partition needs, even if the other brokers have nothing to send.
-func (b *budget) forOnePartition(partition int64) int64 {
+func (b *budget) forOnePartition(partition, batch int64) int64 {
 	if b.buffer.takesWholeFetches() {
 		return min(partition, b.toWire(b.buffer.size))
 	}
 	unused := b.free() - b.buffer.pending.Load()
-	return min(partition, b.toWire(b.buffer.demand.fetchBytes.get()), b.perBroker(unused))
+	demanded := min(partition, b.toWire(b.buffer.demand.fetchBytes.get()), b.perBroker(unused))
+	oneBatch := min(batch, b.perBroker(mostReplacement.of(b.buffer.size))) // or quiet partitions find no gap after it
+	return max(demanded, oneBatch)
 }
 
 // growthLimit keeps fetches small while responses are. The expansion of live traffic says little about that of a
@@ -130,12 +133,14 @@ func (b *budget) growthLimit() int64 {
 	return max(first, fetchGrowth*b.response.get())
 }
 
-// align rounds a total limit down, so that it cuts off neither a partition's records nor a batch.
+// align rounds a total limit down, so that it cuts off neither a partition's records nor a batch. After whole
+// partitions, it leaves a gap that is too small for a backlog, so that quiet partitions need not wait for their turn.
 func align(limit, partition, batch int64) int64 {
 	if limit < partition {
 		return roundDown(limit, batch)
 	}
-	return roundDown(limit, max(partition, batch))
+	gap := min(batch/2, minPartitionFetchBytes)
+	return roundDown(limit, max(partition, batch)) + gap
 }
 
 // roundDown returns a multiple of unit, unless n is less than one.

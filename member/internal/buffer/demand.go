@@ -81,7 +81,9 @@ func (b *Buffer) FollowDemand(on bool) { b.demand.followed.Store(on) }
 func (b *Buffer) takesWholeFetches() bool { return !b.demand.followed.Load() }
 
 // backlogShare is the share of a partition with a backlog. If these are few, they borrow half the buffer.
-func (b *Buffer) backlogShare() int64 { return max(b.Share(), b.size/2/max(b.demand.backlogs(), 1)) }
+func (b *Buffer) backlogShare() int64 {
+	return max(b.Share(), borrowLevel.of(b.size)/max(b.demand.backlogs(), 1))
+}
 
 // checkBehind is called when a response arrives. Once that is queued, even fast handlers seem to be behind.
 func (b *Buffer) checkBehind() (behind bool) {

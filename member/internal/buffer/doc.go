@@ -11,8 +11,8 @@
 //   - Pacing. Polls wait briefly while fast handlers have enough of their backlog queued, or while a
 //     backlog in many partitions fills the buffer.
 //   - Pausing. A partition is not fetched while it holds more than its limit: an even share, or
-//     what the others leave free. A partition with a fast handler can also get a loan, so that it has
-//     records until a pause has ended.
+//     what the others leave free. A partition with a fast handler can also get a loan, because a paused
+//     partition can take half a second to resume.
 //   - Copying. Records point into the response that brought them, so one waiting record keeps a
 //     whole response alive. Once such responses waste much of the buffer, new records are copied.
 //   - Trimming. A broker returns at least one producer batch, however small the share is. If many

@@ -28,7 +28,7 @@ type liveTopic struct {
 	ratio      int
 	batchBytes int
 	rate       int // bytes per second
-	headroom   int // how many times that rate its handlers can take; 0 if they are free
+	headroom   int // how many times that rate its handlers can take; 0 if they are free; a sink ignores it
 }
 
 func liveTopicName(i int) string { return fmt.Sprint("live-", i) }
@@ -51,7 +51,7 @@ func (l liveTopic) recordTime(recordBytes int) time.Duration {
 }
 
 // withLiveTopics returns a mix: a member with the default buffer, one or two live topics, and usually a backlog that
-// outlasts them.
+// outlasts them. Some mixes are too much for any client, especially with a quota.
 func (w workload) withLiveTopics(r *rand.Rand) workload {
 	const ms = time.Millisecond
 	w.brokers = pick(r, 3, 3, 6, 12)
@@ -67,12 +67,12 @@ func (w workload) withLiveTopics(r *rand.Rand) workload {
 	w.limits = userLimits{}
 	w.style = pick(r, each, each, each, maxBatch, batch, sink)
 	w.perBuffer = pick(r, 1400*ms, 2800*ms, 5600*ms, 16_000*ms)
+	if w.style == sink { // whose writes must have time for the live records too
+		w.perBuffer = 800 * ms
+	}
 	w.buffers = 3 + int(liveTime/w.perBuffer)
 	if w.arrival == live {
 		w.buffers = 1
-	}
-	if w.style == sink { // whose writes must have time for the live records too
-		w.perBuffer = 500 * ms
 	}
 	for range pick(r, 1, 1, 2) {
 		w.liveTopics = append(w.liveTopics, liveTopic{
