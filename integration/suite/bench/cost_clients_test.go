@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -29,6 +30,7 @@ type clientReport struct {
 	Records        int64
 	Elapsed, CPU   time.Duration
 	Resident, Read int64 // bytes
+	LiveLags       []time.Duration
 }
 
 func newClientBench(b *testing.B, brokers int) *clientBench {
@@ -117,7 +119,20 @@ type behindSetting struct {
 	maxBatch    int
 	bufferMiB   int
 	memoryLimit string
+	live        bool // the members also consume a topic with steady traffic
 }
+
+func (s behindSetting) String() string {
+	return fmt.Sprintf("%s,maxbatch=%d,buffer=%d,limit=%s,live=%t", s.client, s.maxBatch, s.bufferMiB, s.memoryLimit, s.live)
+}
+
+// The live topic of BenchmarkBehind gets 1 MB/s without compression.
+const (
+	livePartitions  = 6
+	liveInterval    = 50 * time.Millisecond
+	liveRecords     = 50 // in each interval, to one partition
+	liveRecordBytes = 1000
+)
 
 // BenchmarkBehind prints the peak memory of slow members that start behind a compressed backlog on three brokers.
 func BenchmarkBehind(b *testing.B) {
@@ -126,37 +141,90 @@ func BenchmarkBehind(b *testing.B) {
 	many, _ := c.input(gridCell{Partitions: 240, Shape: gridLogs}, gridWindow)
 	table := "| Client | `MaxBatch` | `BufferBytes` | `GOMEMLIMIT` | 24 partitions | 240 partitions |\n|---|--:|--:|--:|--:|--:|\n"
 	for _, s := range []behindSetting{
-		{"member-checklist", 0, 64, "off"},
-		{"member-checklist", 0, 16, "100MiB"},
-		{"member-batch", 100, 64, "off"},
-		{"member-batch", 0, 64, "off"},
-		{"member-batch", 0, 32, "200MiB"},
-		{"member-batch", 0, 8, "100MiB"},
+		{client: "member-checklist", bufferMiB: 64, memoryLimit: "200MiB"},
+		{client: "member-checklist", bufferMiB: 64, memoryLimit: "200MiB", live: true},
+		{client: "member-checklist", bufferMiB: 64, memoryLimit: "off"},
+		{client: "member-checklist", bufferMiB: 16, memoryLimit: "100MiB"},
+		{client: "member-batch", maxBatch: 100, bufferMiB: 64, memoryLimit: "off"},
+		{client: "member-batch", bufferMiB: 64, memoryLimit: "off"},
+		{client: "member-batch", bufferMiB: 32, memoryLimit: "200MiB"},
+		{client: "member-batch", bufferMiB: 32, memoryLimit: "200MiB", live: true},
+		{client: "member-batch", bufferMiB: 8, memoryLimit: "100MiB"},
 	} {
-		var withFew, withMany string
-		var running sync.WaitGroup
-		running.Go(func() { withFew = c.residentRange(few, s) })
-		running.Go(func() { withMany = c.residentRange(many, s) })
-		running.Wait()
-		table += fmt.Sprintf("| %s | %d | %d MiB | %s | %s | %s |\n", s.client, s.maxBatch, s.bufferMiB, s.memoryLimit, withFew, withMany)
+		b.Run(s.String(), func(row *testing.B) {
+			c.b = row
+			live := ""
+			if s.live {
+				topic := c.create(livePartitions)
+				stop := c.startLive(topic)
+				defer stop()
+				live = topic.name
+			}
+			var withFew, withMany string
+			var running sync.WaitGroup
+			running.Go(func() { withFew = c.residentRange(few, live, s) })
+			running.Go(func() { withMany = c.residentRange(many, live, s) })
+			running.Wait()
+			table += fmt.Sprintf("| %s | %d | %d MiB | %s | %s | %s |\n", s.client, s.maxBatch, s.bufferMiB, s.memoryLimit, withFew, withMany)
+		})
 	}
+	c.b = b
 	for _, topic := range []*gridTopic{few, many} {
 		fmt.Fprintf(os.Stderr, "%d records in %d MB\n", topic.records(), c.storedBytes(topic)/1e6)
 	}
 	fmt.Fprintf(os.Stderr, "\n%s\n", table)
 }
 
+// startLive produces to a topic until stop is called.
+func (c *clientBench) startLive(topic *gridTopic) (stop func()) {
+	ctx, cancel := context.WithCancel(c.b.Context())
+	var producing sync.WaitGroup
+	producing.Go(func() {
+		due := time.Now()
+		for i := int32(0); ctx.Err() == nil; i++ {
+			for range liveRecords {
+				c.produce(topic, i%livePartitions, liveRecordBytes, 0)
+			}
+			due = due.Add(liveInterval)
+			time.Sleep(time.Until(due))
+		}
+	})
+	return func() {
+		cancel()
+		producing.Wait()
+		c.flush()
+	}
+}
+
+// liveLag returns the highest lag of a live partition at the end.
+func (r clientReport) liveLag() time.Duration {
+	if len(r.LiveLags) < livePartitions {
+		return r.Elapsed
+	}
+	return slices.Max(r.LiveLags)
+}
+
 // residentRange starts five members side by side, each in its own group, and returns the range of their peak memory.
-func (c *clientBench) residentRange(topic *gridTopic, s behindSetting) string {
+// With a live topic, it adds their highest lag.
+func (c *clientBench) residentRange(topic *gridTopic, live string, s behindSetting) string {
 	env := []string{"GOGC=100", "GOMEMLIMIT=" + s.memoryLimit}
-	args := []string{slowHandler, "-limit=30s", fmt.Sprint("-buffer=", s.bufferMiB<<20), fmt.Sprint("-max-batch=", s.maxBatch)}
+	args := []string{slowHandler, "-limit=30s", "-live=" + live, fmt.Sprint("-buffer=", s.bufferMiB<<20), fmt.Sprint("-max-batch=", s.maxBatch)}
 	peaks := make([]int64, 5)
+	lags := make([]time.Duration, len(peaks))
 	var running sync.WaitGroup
 	for i := range peaks {
-		running.Go(func() { peaks[i] = c.run(s.client, topic, env, args...).Resident >> 20 })
+		running.Go(func() {
+			report := c.run(s.client, topic, env, args...)
+			peaks[i] = report.Resident >> 20
+			lags[i] = report.liveLag()
+		})
 	}
 	running.Wait()
-	return fmt.Sprintf("%d–%d MiB", slices.Min(peaks), slices.Max(peaks))
+	text := fmt.Sprintf("%d–%d MiB", slices.Min(peaks), slices.Max(peaks))
+	if s.live {
+		text += fmt.Sprintf(", lag %.1f s", slices.Max(lags).Seconds())
+	}
+	return text
 }
 
 func (c *clientBench) storedBytes(topic *gridTopic) (bytes int64) {

@@ -11,6 +11,7 @@ import (
 	"log"
 	"os"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -24,7 +25,7 @@ const (
 
 // A job is one run of one client.
 type job struct {
-	broker, group, topic, output string
+	broker, group, topic, live, output string
 
 	records     int64
 	perRecord   time.Duration
@@ -33,6 +34,9 @@ type job struct {
 
 	finished atomic.Int64
 	done     chan struct{} // closed when the records are finished
+
+	mu     sync.Mutex
+	newest map[int32]time.Time // the timestamp of the last handled record, by partition of the live topic
 }
 
 // The clients return only if they fail.
@@ -47,11 +51,13 @@ var clients = map[string]func(*job) error{
 
 func main() {
 	j := &job{group: fmt.Sprint("clients-", os.Getpid(), "-", time.Now().UnixNano()), done: make(chan struct{})}
+	j.newest = make(map[int32]time.Time)
 	client := flag.String("client", "member", "the library")
 	warmUp := flag.Duration("warm-up", 0, "the time before the CPU time counts")
 	limit := flag.Duration("limit", 10*time.Minute, "the longest time after the warm-up")
 	flag.StringVar(&j.broker, "broker", "", "a seed broker")
 	flag.StringVar(&j.topic, "topic", "", "the input topic")
+	flag.StringVar(&j.live, "live", "", "a second topic for a member, whose records take no time")
 	flag.StringVar(&j.output, "output", "", "a topic to forward the records to")
 	flag.Int64Var(&j.records, "records", 0, "stop after that many records")
 	flag.DurationVar(&j.perRecord, "per-record", 0, "the time that a record takes")
@@ -72,6 +78,7 @@ func main() {
 	must(json.NewEncoder(os.Stdout).Encode(map[string]any{
 		"Records":  j.finished.Load(),
 		"Elapsed":  time.Since(began),
+		"LiveLags": j.liveLags(),
 		"CPU":      processorTime() - cpu,
 		"Resident": processField("status", "VmHWM:") << 10,
 		"Read":     processField("io", "rchar:"), // omits librdkafka's sockets
@@ -86,6 +93,22 @@ func (j *job) handle(records int) {
 	if j.finished.Add(int64(records)) == j.records {
 		close(j.done)
 	}
+}
+
+func (j *job) handleLive(partition int32, written time.Time) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.newest[partition] = written
+}
+
+// liveLags returns the age of the last handled record, for each live partition that had one.
+func (j *job) liveLags() (lags []time.Duration) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, written := range j.newest {
+		lags = append(lags, time.Since(written))
+	}
+	return lags
 }
 
 func processorTime() time.Duration {

@@ -13,9 +13,13 @@ import (
 )
 
 func memberConfig(j *job) member.Config {
+	topics := []string{j.topic}
+	if j.live != "" {
+		topics = append(topics, j.live)
+	}
 	return member.Config{
 		Group:       j.group,
-		Topics:      []string{j.topic},
+		Topics:      topics,
 		BufferBytes: j.bufferBytes,
 		MaxBatch:    j.maxBatch,
 		HooksConfig: member.HooksConfig{Logger: slog.New(slog.NewJSONHandler(io.Discard, nil))},
@@ -54,6 +58,10 @@ func runEach(j *job, cfg member.Config) error {
 		return err
 	}
 	return m.RunUntil(context.Background(), member.Each(func(ctx context.Context, r *kgo.Record) error {
+		if r.Topic == j.live {
+			j.handleLive(r.Partition, r.Timestamp)
+			return nil
+		}
 		if j.forwards() {
 			return m.Produce(ctx, &kgo.Record{Topic: j.output, Key: r.Key, Value: r.Value[:outputBytes]})
 		}
@@ -68,6 +76,10 @@ func consumeBatches(j *job) error {
 		return err
 	}
 	return m.RunUntil(context.Background(), func(_ context.Context, records []*kgo.Record) error {
+		if last := records[len(records)-1]; last.Topic == j.live {
+			j.handleLive(last.Partition, last.Timestamp)
+			return nil
+		}
 		j.handle(len(records))
 		return nil
 	})
