@@ -153,18 +153,8 @@ func BenchmarkBehind(b *testing.B) {
 	} {
 		b.Run(s.String(), func(row *testing.B) {
 			c.b = row
-			live := ""
-			if s.live {
-				topic := c.create(livePartitions)
-				stop := c.startLive(topic)
-				defer stop()
-				live = topic.name
-			}
-			var withFew, withMany string
-			var running sync.WaitGroup
-			running.Go(func() { withFew = c.residentRange(few, live, s) })
-			running.Go(func() { withMany = c.residentRange(many, live, s) })
-			running.Wait()
+			reports := c.runBehind(s, few, many)
+			withFew, withMany := s.summary(reports[few]), s.summary(reports[many])
 			table += fmt.Sprintf("| %s | %d | %d MiB | %s | %s | %s |\n", s.client, s.maxBatch, s.bufferMiB, s.memoryLimit, withFew, withMany)
 		})
 	}
@@ -204,25 +194,48 @@ func (r clientReport) liveLag() time.Duration {
 	return slices.Max(r.LiveLags)
 }
 
-// residentRange starts five members side by side, each in its own group, and returns the range of their peak memory.
-// With a live topic, it adds their highest lag.
-func (c *clientBench) residentRange(topic *gridTopic, live string, s behindSetting) string {
+// runBehind starts five members for each topic, each in its own group. With a live topic, they run one after the
+// other, because a member without CPU time would lag anyway. They then also stop before the backlog has drained.
+func (c *clientBench) runBehind(s behindSetting, topics ...*gridTopic) map[*gridTopic][]clientReport {
+	const starts = 5
 	env := []string{"GOGC=100", "GOMEMLIMIT=" + s.memoryLimit}
-	args := []string{slowHandler, "-limit=30s", "-live=" + live, fmt.Sprint("-buffer=", s.bufferMiB<<20), fmt.Sprint("-max-batch=", s.maxBatch)}
-	peaks := make([]int64, 5)
-	lags := make([]time.Duration, len(peaks))
+	common := []string{slowHandler, fmt.Sprint("-buffer=", s.bufferMiB<<20), fmt.Sprint("-max-batch=", s.maxBatch)}
+	reports := make(map[*gridTopic][]clientReport)
+	for _, topic := range topics {
+		reports[topic] = make([]clientReport, starts)
+	}
 	var running sync.WaitGroup
-	for i := range peaks {
-		running.Go(func() {
-			report := c.run(s.client, topic, env, args...)
-			peaks[i] = report.Resident >> 20
-			lags[i] = report.liveLag()
-		})
+	start := func(i int, args ...string) {
+		for _, topic := range topics {
+			running.Go(func() { reports[topic][i] = c.run(s.client, topic, env, slices.Concat(common, args)...) })
+		}
+	}
+	for i := range starts {
+		if !s.live {
+			start(i, "-limit=30s")
+			continue
+		}
+		live := c.create(livePartitions)
+		stop := c.startLive(live)
+		start(i, "-limit=20s", "-live="+live.name)
+		running.Wait()
+		stop()
 	}
 	running.Wait()
+	return reports
+}
+
+// summary returns the range of the peak memory, and the highest lag of a live topic.
+func (s behindSetting) summary(reports []clientReport) string {
+	var peaks []int64
+	var lag time.Duration
+	for _, r := range reports {
+		peaks = append(peaks, r.Resident>>20)
+		lag = max(lag, r.liveLag())
+	}
 	text := fmt.Sprintf("%d–%d MiB", slices.Min(peaks), slices.Max(peaks))
 	if s.live {
-		text += fmt.Sprintf(", lag %.1f s", slices.Max(lags).Seconds())
+		text += fmt.Sprintf(", lag %.1f s", lag.Seconds())
 	}
 	return text
 }
