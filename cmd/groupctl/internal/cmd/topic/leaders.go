@@ -122,7 +122,7 @@ func (f leaderFilter) apply(answer *inspect.Answer[[]inspect.Partition]) {
 	if unknown > 0 {
 		answer.Errors = append(answer.Errors, inspect.Problem{
 			Code: codeMinISRUnknown, Target: "cluster",
-			Message: fmt.Sprintf("%d partitions are omitted because their min.insync.replicas is unknown; see the warnings, or remove --skip-topic-configs if it is set", unknown),
+			Message: fmt.Sprintf("%d partitions are omitted because their min.insync.replicas is unknown; see the warnings, or pass --skip-topic-configs=false if that flag is set and ZooKeeper is not down", unknown),
 		})
 	}
 }
