@@ -1,6 +1,7 @@
 package kgox_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -29,6 +30,23 @@ func TestKgoSetsARequestsVersionBetweenTheHandshakeAndTheWrite(t *testing.T) {
 		link.Close()
 		if err := kgox.Connect(t.Context(), cluster.NewClient(t, kgo.Dialer(link.Dial)).SeedBrokers()[0], kmsg.Metadata); err == nil {
 			t.Error("got no error without a network, want that of the dial")
+		}
+	})
+}
+
+// Relied on by SeedNodes.
+func TestKgoNumbersSeedsFromTheLowestID(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		client := kafkatest.NewCluster(t, kfake.NumBrokers(2)).NewClient(t)
+		var names []string
+		for _, node := range kgox.SeedNodes(client) {
+			names = append(names, kgo.NodeName(node))
+			if _, err := client.Broker(int(node)).Request(t.Context(), kgox.VersionsRequest(client)); err != nil {
+				t.Errorf("%s: got %v, want a response", kgo.NodeName(node), err)
+			}
+		}
+		if want := []string{"seed_0", "seed_1"}; !slices.Equal(names, want) {
+			t.Errorf("got %q, want %q", names, want)
 		}
 	})
 }

@@ -54,6 +54,25 @@ func MetadataRequest(topics ...string) *kmsg.MetadataRequest {
 	return req
 }
 
+// VersionsRequest returns an ApiVersions request with the software name of client. Brokers require a name
+// (KIP-511), and attribute the connection to the last one that they saw.
+func VersionsRequest(client *kgo.Client) *kmsg.ApiVersionsRequest {
+	req := kmsg.NewPtrApiVersionsRequest()
+	software := client.OptValues(kgo.SoftwareNameAndVersion)
+	req.ClientSoftwareName = as[string](software[0])
+	req.ClientSoftwareVersion = as[string](software[1])
+	return req
+}
+
+// SeedNodes returns the IDs under which kgo.Client.Broker finds the seeds.
+func SeedNodes(client *kgo.Client) []int32 {
+	nodes := make([]int32, len(client.SeedBrokers()))
+	for i := range nodes {
+		nodes[i] = math.MinInt32 + int32(i)
+	}
+	return nodes
+}
+
 // CoordinatorRequest names the group in both the single and the batched form of FindCoordinator.
 func CoordinatorRequest(group string) *kmsg.FindCoordinatorRequest {
 	req := kmsg.NewPtrFindCoordinatorRequest()

@@ -171,7 +171,7 @@ func (w *watcher) pollListener(ctx context.Context, seed *kgo.Broker) {
 	}
 	migrating := false
 	if err == nil && !w.kraftOnly.Load() {
-		migrating, err = rpc.IsMigrating(requestCtx, seed)
+		migrating, err = rpc.IsMigrating(requestCtx, w.opts.Controllers, seed)
 	}
 	if err != nil {
 		// Standby controllers always fail, so report it only if no controller is active.

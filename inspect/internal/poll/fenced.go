@@ -58,5 +58,5 @@ func (w *watcher) isMigrating(ctx context.Context, node int32) (bool, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, metadataTimeout)
 	defer cancel()
-	return rpc.IsMigrating(ctx, w.Client.Broker(int(node)))
+	return rpc.IsMigrating(ctx, w.Client, w.Client.Broker(int(node)))
 }

@@ -79,7 +79,7 @@ func fanOut[T any](ctx context.Context, nodes []int32, stragglers time.Duration,
 }
 
 func (cluster *Cluster) versionsOf(ctx context.Context, node int32) (*kmsg.ApiVersionsResponse, error) {
-	return One[*kmsg.ApiVersionsResponse](ctx, cluster, node, versionsRequest())
+	return One[*kmsg.ApiVersionsResponse](ctx, cluster, node, cluster.versionsRequest())
 }
 
 // Unresponsive returns the error of each node that does not respond to ApiVersions before ctx
@@ -151,7 +151,7 @@ func (cluster *Cluster) explainSeeds(ctx context.Context, err error) error {
 		indexes[i] = int32(i)
 	}
 	versions, _ := fanOut(ctx, indexes, stragglerWait, func(ctx context.Context, i int32) (*kmsg.ApiVersionsResponse, error) {
-		return As[*kmsg.ApiVersionsResponse](exchange.Await(ctx, func() (kmsg.Response, error) { return seeds[i].Request(ctx, versionsRequest()) }))
+		return As[*kmsg.ApiVersionsResponse](exchange.Await(ctx, func() (kmsg.Response, error) { return seeds[i].Request(ctx, cluster.versionsRequest()) }))
 	})
 	for _, resp := range versions {
 		if maxVersionIn(resp, kmsg.Metadata.Int16()) >= 0 || maxVersionIn(resp, kmsg.Vote.Int16()) < 0 {

@@ -176,7 +176,7 @@ func (cluster *Cluster) DynamicQuorum(ctx context.Context) *bool {
 	var resp *kmsg.ApiVersionsResponse
 	var err error
 	for range featureAttempts {
-		if resp, err = Any[*kmsg.ApiVersionsResponse](ctx, cluster, versionsRequest); err == nil || ctx.Err() != nil {
+		if resp, err = Any[*kmsg.ApiVersionsResponse](ctx, cluster, cluster.versionsRequest); err == nil || ctx.Err() != nil {
 			break
 		}
 	}

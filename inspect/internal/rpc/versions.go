@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect/internal/exchange"
+	"github.com/groupkit/groupkit/internal/kgox"
 )
 
 // IsUnsupported reports whether err means that a broker does not support the request. kgo rejects
@@ -45,7 +46,7 @@ func (cluster *Cluster) CommonVersion(ctx context.Context, key int16) int16 {
 		go func() {
 			tokens <- struct{}{}
 			defer func() { <-tokens }()
-			resp, err := exchange.Await(ctx, func() (kmsg.Response, error) { return broker.RetriableRequest(ctx, versionsRequest()) })
+			resp, err := exchange.Await(ctx, func() (kmsg.Response, error) { return broker.RetriableRequest(ctx, cluster.versionsRequest()) })
 			versions, err := As[*kmsg.ApiVersionsResponse](resp, err)
 			if err != nil {
 				results <- math.MaxInt16
@@ -66,13 +67,7 @@ func (cluster *Cluster) CommonVersion(ctx context.Context, key int16) int16 {
 // versionsFanOut bounds concurrent ApiVersions requests.
 const versionsFanOut = 16
 
-// versionsRequest builds an ApiVersions request. Since v3, brokers require the client software name
-// and version (KIP-511).
-func versionsRequest() kmsg.Request {
-	req := kmsg.NewPtrApiVersionsRequest()
-	req.ClientSoftwareName, req.ClientSoftwareVersion = "groupkit", "1"
-	return req
-}
+func (cluster *Cluster) versionsRequest() kmsg.Request { return kgox.VersionsRequest(cluster.client) }
 
 // maxVersionIn returns the highest advertised version of a request: -1 if it is not listed, and
 // math.MaxInt16 if the response is an error.
@@ -94,7 +89,7 @@ func (cluster *Cluster) UnsupportedAs(ctx context.Context, node int32, key int16
 	if !MayBeUnsupported(err) || ctx.Err() != nil {
 		return err
 	}
-	resp, versionsErr := One[*kmsg.ApiVersionsResponse](ctx, cluster, node, versionsRequest())
+	resp, versionsErr := One[*kmsg.ApiVersionsResponse](ctx, cluster, node, cluster.versionsRequest())
 	if versionsErr == nil && maxVersionIn(resp, key) < 0 {
 		return fmt.Errorf("%w: %w", kerr.UnsupportedVersion, err)
 	}
