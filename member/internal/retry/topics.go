@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -171,6 +172,7 @@ func (w *Writer) createTopics(ctx context.Context) (topicCheck, error) {
 			topics[*t.Topic] = t
 		}
 	}
+	findBrokers := sync.OnceValues(func() (adminBrokers, error) { return w.findAdminBrokers(ctx, resp) })
 	for _, retry := range retries {
 		topic, source := topics[retry.Name], topics[retry.Source]
 		if topic == nil || source == nil {
@@ -187,7 +189,11 @@ func (w *Writer) createTopics(ctx context.Context) (topicCheck, error) {
 		case missing && source.ErrorCode != 0:
 			found.problems[retry.Name] = noSourceError{fmt.Errorf("retry topic %q will be created once topic %q can be described: %w", retry.Name, retry.Source, kerr.ErrorForCode(source.ErrorCode))}
 		case missing:
-			refused, err := w.createTopic(ctx, resp, retry, source)
+			brokers, err := findBrokers()
+			if err != nil {
+				return found, err
+			}
+			refused, err := w.createTopic(ctx, brokers, retry, source)
 			if err != nil {
 				return found, err
 			}
