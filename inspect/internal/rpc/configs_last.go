@@ -41,17 +41,21 @@ func (l *lastConfigs) store(byTopic map[string]map[string]string) {
 	}
 }
 
-// load returns the named values of a topic, or nil unless it has all of them.
-func (l *lastConfigs) load(topic string, names []string) map[string]string {
+// load returns the named values of a topic, or nil unless it has all of them. readAt is that of the oldest.
+func (l *lastConfigs) load(topic string, names []string) (values map[string]string, readAt time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	values := make(map[string]string, len(names))
+	values = make(map[string]string, len(names))
+	readAt = time.Now()
 	for _, name := range names {
 		last, ok := l.values[configKey{topic, name}]
 		if !ok {
-			return nil
+			return nil, time.Time{}
 		}
 		values[name] = last.value
+		if last.readAt.Before(readAt) {
+			readAt = last.readAt
+		}
 	}
-	return values
+	return values, readAt
 }
