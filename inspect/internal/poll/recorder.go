@@ -38,13 +38,14 @@ type Recorder struct {
 	Absent  bool             // at the last poll
 	// Covered are the periods in which every poll of the group succeeded.
 	Covered []explain.Span
-	// PolledFor is the time from the start of the first poll to that of the last.
-	PolledFor time.Duration
-	failing   bool // the last poll failed
-	polls     int
-	stopped   <-chan struct{} // closed when the recording is interrupted
-	missed    map[recordedPart]*failedPolls
-	full      bool // maxObservations was exceeded
+	// RefusedFor is how long the latest polls have all returned NOT_COORDINATOR.
+	RefusedFor time.Duration
+	refusedAt  time.Time // the first of those polls
+	failing    bool      // the last poll failed
+	polls      int
+	stopped    <-chan struct{} // closed when the recording is interrupted
+	missed     map[recordedPart]*failedPolls
+	full       bool // maxObservations was exceeded
 	// notFound caches the error of the last search of all brokers, made at searchedAt.
 	notFound   error
 	searchedAt time.Time
@@ -63,9 +64,9 @@ func (r *Recorder) Run(ctx context.Context, duration time.Duration) {
 	for n := 0; ; n++ {
 		at := time.Now()
 		r.polls++
-		r.PolledFor = at.Sub(began)
 		r.stopped = ctx.Done()
 		r.poll(ctx)
+		r.measureRefusal(at)
 		r.pollCommits(ctx)
 		if n%4 == 0 {
 			r.pollTopics(ctx)
@@ -76,6 +77,20 @@ func (r *Recorder) Run(ctx context.Context, duration time.Duration) {
 			return
 		}
 	}
+}
+
+// measureRefusal sets RefusedFor after the poll that began at the given time.
+func (r *Recorder) measureRefusal(at time.Time) {
+	isRefused := r.Problem != nil && errors.Is(r.Problem.Cause, kerr.NotCoordinator)
+	if !isRefused {
+		r.refusedAt = time.Time{}
+		r.RefusedFor = 0
+		return
+	}
+	if r.refusedAt.IsZero() {
+		r.refusedAt = at
+	}
+	r.RefusedFor = at.Sub(r.refusedAt)
 }
 
 // isStopped reports whether the recording was interrupted, in which case failures are expected.
