@@ -28,7 +28,7 @@ func (c *Channel) SeedIsController(ctx context.Context, err error) bool {
 	if !closed || len(c.client.DiscoveredBrokers()) > 0 {
 		return false
 	}
-	resp, err := apiVersionsRequest().RequestWith(ctx, c)
+	resp, err := kgox.VersionsRequest(c.client).RequestWith(ctx, c)
 	if err != nil {
 		return false
 	}
@@ -36,12 +36,6 @@ func (c *Channel) SeedIsController(ctx context.Context, err error) bool {
 		return slices.ContainsFunc(resp.ApiKeys, func(api kmsg.ApiVersionsResponseApiKey) bool { return api.ApiKey == key.Int16() })
 	}
 	return serves(kmsg.Vote) && !serves(kmsg.Metadata)
-}
-
-func apiVersionsRequest() *kmsg.ApiVersionsRequest {
-	req := kmsg.NewPtrApiVersionsRequest()
-	req.ClientSoftwareName, req.ClientSoftwareVersion = "groupkit", "unknown" // brokers reject empty values
-	return req
 }
 
 func (c *Channel) noteAttempt(req kmsg.Request, err error) {

@@ -93,7 +93,7 @@ func (bc *brokerConn) identify() identity {
 	if cluster == "" {
 		return identityUnchecked
 	}
-	req := apiVersionsRequest()
+	req := kgox.VersionsRequest(bc.channel.client)
 	req.ClusterID = &cluster
 	req.NodeID = bc.broker.ID
 	resp, err := bc.client.Load().request(req)
