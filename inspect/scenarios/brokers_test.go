@@ -186,3 +186,19 @@ func TestBrokersThatShareAnAddress(t *testing.T) {
 		}
 	})
 }
+
+func TestInspectorKeepsTheSoftwareName(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newFake(t, kfake.SeedTopics(1, "orders"))
+		fake.ControlKey(int16(kmsg.ApiVersions), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			if got := req.(*kmsg.ApiVersionsRequest).ClientSoftwareName; got != "billing" {
+				t.Errorf("got the software %q, want the client's", got)
+			}
+			return nil, nil, false
+		})
+		in := inspect.New(newClient(t, fake, kgo.SoftwareNameAndVersion("billing", "2")))
+		if answer, err := in.Partitions(testContext(t), "orders"); err != nil || answer.Data[0].MinISR == nil {
+			t.Errorf("got %+v and %v, want a MinISR", answer, err)
+		}
+	})
+}

@@ -16,3 +16,13 @@ func TestARetryIsDueAtTheLatestAfterItsDelay(t *testing.T) {
 		}
 	}
 }
+
+func TestConfigsRecoverOnlyOnceSomeAreRead(t *testing.T) {
+	for want, retention := range []oldest.Retention{{}, {Cacheable: true}} {
+		w := watcher{updates: make(chan update, 1)}
+		w.reportConfigs(t.Context(), time.Now(), map[string]oldest.Retention{"orders": retention}, nil)
+		if got := len(w.updates); got != want {
+			t.Errorf("%+v: got %d reports, want %d", retention, got, want)
+		}
+	}
+}

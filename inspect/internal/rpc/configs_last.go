@@ -41,7 +41,7 @@ func (l *lastConfigs) store(byTopic map[string]map[string]string) {
 	}
 }
 
-// load returns the named values of a topic, or nil unless it has all of them. readAt is that of the oldest.
+// load returns the named values of a topic, or nil unless it has all of them. readAt is when the oldest was read.
 func (l *lastConfigs) load(topic string, names []string) (values map[string]string, readAt time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -31,3 +31,11 @@ func TestLimiterDoesNotStarveRequests(t *testing.T) {
 		}
 	})
 }
+
+func TestLimiterDoesNotPreferABrokerThatWasOnlyCharged(t *testing.T) {
+	p := NewLimiter(1)
+	p.charge([]int32{1})
+	if node, known := p.soonest(); known {
+		t.Errorf("got broker %d, want none", node)
+	}
+}
