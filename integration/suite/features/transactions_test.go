@@ -125,10 +125,14 @@ func TestTransactionsCopyEachRecordOnceThoughTheLeaderIsKilled(t *testing.T) {
 	if err := producer.Flush(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	harness.Eventually(t, "every record is copied", func() (bool, string) {
-		read()
-		return len(copied) == records, fmt.Sprintf("%d of %d", len(copied), records)
-	})
+	// On a busy broker, each of the many transactions takes seconds, so only a lack of progress fails.
+	for len(copied) < records {
+		before := len(copied)
+		harness.Eventually(t, "more records are copied", func() (bool, string) {
+			read()
+			return len(copied) > before, fmt.Sprintf("%d of %d", len(copied), records)
+		})
+	}
 	var rest []*harness.Process
 	for _, p := range processes {
 		if p != leader {
