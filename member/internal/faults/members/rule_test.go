@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -193,6 +194,7 @@ func TestLastingFailuresAreNeverSilent(t *testing.T) {
 				s.pass(10 * time.Second)
 			}
 			s.repair()
+			synctest.Wait()      // until a callback that hung has returned
 			m.Replan("repaired") // some callbacks run only in a rebalance
 			s.pass(2 * time.Minute)
 			s.wantHealthy(m)
