@@ -321,7 +321,11 @@ func allViewsAreComplete(t *testing.T, c *cluster.Cluster) {
 	for _, view := range slices.Sorted(maps.Keys(views)) {
 		harness.Eventually(t, "with all rights, the view "+view+" is complete", func() (bool, string) {
 			reported := full.view(t, view)
-			return reported.summary == complete[view] && len(reported.problems) == 0, fmt.Sprintf("%+v", reported)
+			isComplete := reported.summary == complete[view] && len(reported.problems) == 0
+			if !isComplete { // a busy broker can initialize a share partition again, which drops its offset until the next record
+				harness.ProduceValues(t, c, "orders", "value", 2)
+			}
+			return isComplete, fmt.Sprintf("%+v", reported)
 		})
 	}
 }
