@@ -3329,3 +3329,7 @@ func TestAPIOf_fa8742f0(t *testing.T) {
 	var _ *int = &new(member.ElectionConfig).StepDownAfter
 	var _ func(*membertest.Member) = (*membertest.Member).Crash
 }
+
+func TestAPIOf_eab34122(t *testing.T) {
+	var _ func() inspect.Option = inspect.SkipTopicConfigs
+}
