@@ -34,7 +34,7 @@ func TestKgoSetsARequestsVersionBetweenTheHandshakeAndTheWrite(t *testing.T) {
 	})
 }
 
-// Relied on by SeedNodes.
+// Relied on by SeedNode.
 func TestKgoNumbersSeedsFromTheLowestID(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		client := kafkatest.NewCluster(t, kfake.NumBrokers(2)).NewClient(t)

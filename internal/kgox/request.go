@@ -64,11 +64,14 @@ func VersionsRequest(client *kgo.Client) *kmsg.ApiVersionsRequest {
 	return req
 }
 
-// SeedNodes returns the IDs under which kgo.Client.Broker finds the seeds.
+// SeedNode returns the ID under which kgo.Client.Broker finds the seed with the given index.
+func SeedNode(index int) int32 { return math.MinInt32 + int32(index) }
+
+// SeedNodes returns the IDs of all seeds.
 func SeedNodes(client *kgo.Client) []int32 {
 	nodes := make([]int32, len(client.SeedBrokers()))
 	for i := range nodes {
-		nodes[i] = math.MinInt32 + int32(i)
+		nodes[i] = SeedNode(i)
 	}
 	return nodes
 }

@@ -2,7 +2,6 @@ package channel
 
 import (
 	"context"
-	"math"
 	"slices"
 	"time"
 
@@ -76,7 +75,7 @@ func (c *Channel) candidates(last string) []Broker {
 	var seeds []Broker
 	for i, address := range kgox.Value[[]string](c.client, kgo.SeedBrokers) {
 		if !slices.ContainsFunc(known, func(b Broker) bool { return b.Address == address }) {
-			seeds = append(seeds, Broker{math.MinInt32 + int32(i), address}) // as kgo numbers them
+			seeds = append(seeds, Broker{kgox.SeedNode(i), address})
 		}
 	}
 	c.mu.Lock()
