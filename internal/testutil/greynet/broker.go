@@ -6,6 +6,9 @@ import (
 	"encoding/binary"
 	"io"
 	"net"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // A Broker is the far end of one connection. Its methods are called one at a time.
@@ -48,6 +51,19 @@ func (r *remote) Serve(request []byte) []byte {
 func (r *remote) Close() {
 	r.interrupt()
 	r.conn.Close()
+}
+
+// DecodeRequest decodes a frame without its size prefix.
+func DecodeRequest(frame []byte) (req kmsg.Request, correlationID int32, err error) {
+	reader := kbin.Reader{Src: frame}
+	req = kmsg.RequestForKey(reader.Int16())
+	req.SetVersion(reader.Int16())
+	correlationID = reader.Int32()
+	reader.NullableString() // the client ID
+	if req.IsFlexible() {
+		kmsg.SkipTags(&reader)
+	}
+	return req, correlationID, req.ReadFrom(reader.Src)
 }
 
 // ReadFrame reads a size-prefixed frame, and returns it without the prefix.

@@ -27,6 +27,7 @@ type Conn struct {
 	up, down *queue
 	broken   chan struct{}
 	breaking sync.Once
+	serving  []byte // the frame of the request whose turn it is
 
 	mu      sync.Mutex
 	dropped time.Time // zero unless Drop was called
@@ -41,6 +42,12 @@ func newConn(l *Link, number int, address string) *Conn {
 // Open reports whether the client can still write to the connection. A dropped connection is open until the client
 // closes it.
 func (c *Conn) Open() bool { return c.client.open() }
+
+// Request returns the request whose turn it is. Only the function of [Link.OnRequest] may call it.
+func (c *Conn) Request() kmsg.Request {
+	req, _, _ := DecodeRequest(c.serving) // a client's requests are valid
+	return req
+}
 
 // Drop silently discards all further data in both directions, as a load balancer does after it has forgotten a
 // connection. The broker still serves the requests that have reached it.
@@ -113,6 +120,7 @@ func (c *Conn) serve(broker Broker) {
 		if !ok || !xtime.SleepOrStop(time.Until(p.due), c.broken) || !l.up.transmit(len(p.frame), c.broken) || !c.Up.Wait(c.broken) || !l.Up.Wait(c.broken) {
 			return
 		}
+		c.serving = p.frame
 		if c.droppedBy(p.due) || !c.admit(p.key) {
 			continue
 		}

@@ -11,14 +11,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/groupkit/groupkit/internal/testutil/greynet"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
+
+// idleLimit is Kafka's default of connections.max.idle.ms.
+const idleLimit = 10 * time.Minute
 
 // WithoutKRaft makes a fake cluster show no sign of KRaft.
 func WithoutKRaft() kfake.Opt { return kfake.MaxVersions(kversion.V2_7_0()) }
 
-// A ZooKeeper is a link on which some requests wait while ZooKeeper is down, as do those behind them.
+// A ZooKeeper is a link on which some requests wait while ZooKeeper is down, as do those behind them. Like Kafka, it
+// closes a connection whose request has waited for ten minutes. Set its fields before the first dial.
 type ZooKeeper struct {
 	*greynet.Link
+	// AccessTime is how long a request that needs ZooKeeper takes while ZooKeeper is up.
+	AccessTime time.Duration
+	// StopsController makes ListPartitionReassignments wait during an outage too, without blocking a thread.
+	StopsController bool
+
 	gate    greynet.Gate
 	blocked atomic.Int32
 }
@@ -26,13 +36,31 @@ type ZooKeeper struct {
 // NewZooKeeper returns a link on which requests with the given keys need ZooKeeper.
 func (c *Cluster) NewZooKeeper(t testing.TB, keys ...kmsg.Key) *ZooKeeper {
 	z := &ZooKeeper{Link: c.NewLink(t)}
-	z.OnRequest(func(_ *greynet.Conn, key kmsg.Key) {
-		if slices.Contains(keys, key) && z.gate.Holds() {
+	z.OnRequest(func(conn *greynet.Conn, key kmsg.Key) {
+		needsZooKeeper := slices.Contains(keys, key) && !isForBrokerConfigs(conn.Request())
+		needsController := z.StopsController && key == kmsg.ListPartitionReassignments
+		if !needsZooKeeper && !needsController {
+			return
+		}
+		if needsZooKeeper && z.gate.Holds() {
 			z.blocked.Add(1)
-			z.gate.Wait(t.Context().Done())
+		}
+		idle := time.AfterFunc(idleLimit, conn.Break)
+		defer idle.Stop()
+		z.gate.Wait(t.Context().Done())
+		if needsZooKeeper && z.AccessTime > 0 {
+			xtime.Sleep(t.Context(), z.AccessTime)
 		}
 	})
 	return z
+}
+
+// isForBrokerConfigs reports whether req reads a broker's own configs, which the broker has in memory.
+func isForBrokerConfigs(req kmsg.Request) bool {
+	describe, ok := req.(*kmsg.DescribeConfigsRequest)
+	return ok && slices.ContainsFunc(describe.Resources, func(r kmsg.DescribeConfigsRequestResource) bool {
+		return r.ResourceType == kmsg.ConfigResourceTypeBroker
+	})
 }
 
 // StopFor begins an outage.

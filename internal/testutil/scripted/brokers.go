@@ -89,17 +89,11 @@ type connection struct {
 
 // Serve implements greynet.Broker.
 func (c connection) Serve(frame []byte) []byte {
-	reader := kbin.Reader{Src: frame}
-	req := kmsg.RequestForKey(reader.Int16())
-	req.SetVersion(reader.Int16())
-	header := kbin.AppendInt32(nil, reader.Int32()) // the correlation ID
-	reader.NullableString()                         // the client ID
-	if req.IsFlexible() {
-		kmsg.SkipTags(&reader)
-	}
-	if req.ReadFrom(reader.Src) != nil {
+	req, correlationID, err := greynet.DecodeRequest(frame)
+	if err != nil {
 		return nil
 	}
+	header := kbin.AppendInt32(nil, correlationID)
 	resp := c.brokers.Respond(c.node, req)
 	if resp == nil {
 		return nil
