@@ -10,6 +10,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect/internal/exchange"
 	"github.com/groupkit/groupkit/inspect/problem"
+	"github.com/groupkit/groupkit/internal/kgox"
 )
 
 var errUnexpectedType = errors.New("unexpected response type")
@@ -58,7 +59,7 @@ func Any[R kmsg.Response](ctx context.Context, cluster *Cluster, build func() km
 	var cause error
 	for _, broker := range brokers {
 		stepCtx, cancel := Step(ctx, Half)
-		resp, brokerErr := exchange.Await(stepCtx, func() (kmsg.Response, error) { return broker.Request(stepCtx, build()) })
+		resp, brokerErr := exchange.Await(stepCtx, func() (kmsg.Response, error) { return cluster.send(stepCtx, broker, build()) })
 		cancel()
 		if !isBrokerSpecific(brokerErr) {
 			return As[R](resp, brokerErr)
@@ -89,16 +90,25 @@ func (cluster *Cluster) sendRouted(ctx context.Context, req kmsg.Request) (kmsg.
 		if metadata, ok := req.(*kmsg.MetadataRequest); ok && len(metadata.Topics) > maxCachedTopics {
 			req = uncachedMetadata{metadata}
 		}
-		return cluster.client.Request(ctx, req)
+		return cluster.send(ctx, cluster.client, req)
 	}
 	if !cluster.Limiter.Wait(ctx, node, false) {
 		return nil, ctx.Err()
 	}
-	resp, err := cluster.client.Broker(int(node)).Request(ctx, req)
+	resp, err := cluster.send(ctx, cluster.client.Broker(int(node)), req)
 	if err != nil {
 		cluster.Limiter.markFailed(node)
 	}
 	return resp, err
+}
+
+// send sends req, and keeps its cancellation from closing the connection of a guarded request.
+func (cluster *Cluster) send(ctx context.Context, to kmsg.Requestor, req kmsg.Request) (kmsg.Response, error) {
+	sharesConnection := req.Key() == kmsg.ListPartitionReassignments.Int16() && cluster.configs.mayBeGuarded.Load()
+	if sharesConnection {
+		return kgox.RequestBesideGuard(ctx, to, req)
+	}
+	return to.Request(ctx, req)
 }
 
 // refreshAddresses has the client reload the broker addresses in the background, if err may mean that a broker
@@ -155,7 +165,7 @@ func One[R kmsg.Response](ctx context.Context, cluster *Cluster, node int32, req
 		return none, problem.BrokerError{Node: node, Err: ctx.Err()}
 	}
 	broker := cluster.client.Broker(int(node))
-	resp, err := exchange.Await(ctx, func() (kmsg.Response, error) { return broker.Request(ctx, req) })
+	resp, err := exchange.Await(ctx, func() (kmsg.Response, error) { return cluster.send(ctx, broker, req) })
 	cluster.refreshAddresses(err)
 	cause := err
 	for range 1 + decodeRetries {
