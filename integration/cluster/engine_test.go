@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"context"
+	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -30,10 +32,27 @@ func TestIsLocal(t *testing.T) {
 	}
 }
 
+// scriptedCluster returns a cluster whose engine is handler. Node 1 has the given state. The other
+// nodes are stopped, so that a recovery does not wait for readiness.
+func scriptedCluster(t *testing.T, state nodeState, handler http.HandlerFunc) *Cluster {
+	t.Helper()
+	server := httptest.NewServer(handler)
+	t.Cleanup(server.Close)
+	docker, err := client.New(client.WithHost("tcp://" + server.Listener.Addr().String()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { docker.Close() })
+	return &Cluster{
+		engine: &engine{DockerClient: &testcontainers.DockerClient{Client: docker}},
+		nodes:  map[int32]*node{1: {id: 1, container: "c", state: state}, 2: {id: 2, state: stopped}},
+	}
+}
+
 // A killed node counts as stopped, even if the wait for its exit is canceled.
 func TestKillWithoutTheWait(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	c := scriptedCluster(t, running, func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case strings.HasSuffix(r.URL.Path, "/kill"):
 			w.WriteHeader(http.StatusNoContent)
@@ -41,21 +60,69 @@ func TestKillWithoutTheWait(t *testing.T) {
 			cancel()
 			<-r.Context().Done()
 		}
-	}))
-	defer server.Close()
-	docker, err := client.New(client.WithHost("tcp://" + server.Listener.Addr().String()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer docker.Close()
-	c := &Cluster{
-		engine: &engine{DockerClient: &testcontainers.DockerClient{Client: docker}},
-		nodes:  map[int32]*node{1: {id: 1, container: "c"}},
-	}
+	})
 	if err := c.Kill(ctx, 1); err == nil {
 		t.Error("Kill returned nil, want the error of the canceled wait")
 	}
 	if state := c.nodes[1].state; state != stopped {
 		t.Errorf("got node state %v, want stopped", state)
 	}
+}
+
+func TestRestartWaitsUntilZooKeeperReleasesTheID(t *testing.T) {
+	const (
+		header     = "ephemeral nodes dump:\nSessions with Ephemerals (1):\n0x1:\n"
+		released   = header + "\t/brokers/ids/10\n"
+		registered = header + "\t/controller\n\t/brokers/ids/1\n"
+		inChroot   = header + "\t/kafka/brokers/ids/1\n"
+	)
+	for name, dumps := range map[string][]string{
+		"KRaft":       nil,
+		"stopped":     {released},
+		"killed":      {registered, registered, released},
+		"chroot":      {inChroot, released},
+		"not serving": {"", "This ZooKeeper instance is not currently serving requests\n", released},
+	} {
+		t.Run(name, func(t *testing.T) {
+			unread := make(chan string, len(dumps))
+			for _, dump := range dumps {
+				unread <- dump
+			}
+			close(unread)
+			c := scriptedCluster(t, stopped, func(_ http.ResponseWriter, r *http.Request) {
+				if strings.HasSuffix(r.URL.Path, "/start") && len(unread) > 0 {
+					t.Errorf("got a start before the last %d dumps, want it after them", len(unread))
+				}
+			})
+			if dumps != nil {
+				c.zookeeper.plain = serveDumps(t, unread)
+			}
+			if err := c.Restart(t.Context(), 1); err != nil {
+				t.Fatal(err)
+			}
+		})
+	}
+}
+
+// serveDumps returns the address of a ZooKeeper that responds to each command with the next dump.
+func serveDumps(t *testing.T, dumps <-chan string) string {
+	t.Helper()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { listener.Close() })
+	go func() {
+		for {
+			conn, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			if _, err := io.ReadFull(conn, make([]byte, len("dump"))); err == nil {
+				io.WriteString(conn, <-dumps)
+			}
+			conn.Close()
+		}
+	}()
+	return listener.Addr().String()
 }

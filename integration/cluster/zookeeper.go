@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net"
 	"net/netip"
@@ -88,7 +89,12 @@ func (e *engine) startZooKeeper(ctx context.Context, spec nodeSpec) (zooKeeperAd
 
 // zooKeeperFiles returns its configuration and the files that this refers to.
 func (c *config) zooKeeperFiles() []testcontainers.ContainerFile {
-	properties := map[string]string{"dataDir": "/tmp/zookeeper", "clientPort": strconv.Itoa(zooKeeperPort), "admin.enableServer": "false"}
+	properties := map[string]string{
+		"dataDir":                "/tmp/zookeeper",
+		"clientPort":             strconv.Itoa(zooKeeperPort),
+		"admin.enableServer":     "false",
+		"4lw.commands.whitelist": "srvr,dump",
+	}
 	files := map[string]string{}
 	if secrets := c.zookeeperTLS; secrets != nil {
 		maps.Copy(properties, map[string]string{
@@ -144,6 +150,51 @@ func (e *engine) tryZooKeeper(ctx context.Context, spec nodeSpec, bindings docke
 		err = errors.Join(err, e.removeContainer(context.WithoutCancel(ctx), started.GetContainerID()))
 	}
 	return err
+}
+
+// waitUnregistered waits until no ZooKeeper session holds the broker's ID. A broker that starts
+// earlier exits with a NodeExistsException. With KRaft, it returns at once.
+func (c *Cluster) waitUnregistered(ctx context.Context, id int32) error {
+	if c.ZooKeeper() == "" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
+	defer cancel()
+	registration := fmt.Sprintf("/brokers/ids/%d\n", id) // possibly below a chroot
+	return poll(ctx, "wait for its ZooKeeper session to end", func(ctx context.Context) error {
+		znodes, err := ephemeralZnodes(ctx, c.ZooKeeper())
+		if err != nil {
+			return err
+		}
+		if strings.Contains(znodes, registration) {
+			return errors.New("the broker is still registered")
+		}
+		return nil
+	})
+}
+
+// ephemeralZnodes returns text with a line for each ephemeral znode. It uses ZooKeeper's dump command,
+// which needs no session and ignores ACLs.
+func ephemeralZnodes(ctx context.Context, address string) (string, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return "", err
+	}
+	defer conn.Close()
+	unblock := context.AfterFunc(ctx, func() { conn.Close() })
+	defer unblock()
+	if _, err := io.WriteString(conn, "dump"); err != nil {
+		return "", err
+	}
+	response, err := io.ReadAll(conn)
+	if err != nil {
+		return "", err
+	}
+	_, znodes, found := strings.Cut(string(response), "ephemeral nodes dump:")
+	if !found {
+		return "", fmt.Errorf("unexpected response to the dump command: %q", response)
+	}
+	return znodes, nil
 }
 
 // zooKeeperConfig converts a node's KRaft properties into those of a ZooKeeper-based broker.
