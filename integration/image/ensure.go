@@ -124,7 +124,9 @@ func pull(ctx context.Context, engine Engine, ref string) error {
 	defer cancel(nil)
 	silent := time.AfterFunc(firstResponse, func() { cancel(fmt.Errorf("no response from the registry within %v", firstResponse)) })
 	defer silent.Stop()
-	slow := time.AfterFunc(pullTimeout, func() { cancel(fmt.Errorf("not finished within %v", pullTimeout)) })
+	slow := time.AfterFunc(pullTimeout, func() {
+		cancel(fmt.Errorf("not finished within %v; on a slow connection, run `docker pull %s` first", pullTimeout, ref))
+	})
 	defer slow.Stop()
 
 	response, err := engine.ImagePull(ctx, ref, options)

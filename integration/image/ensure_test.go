@@ -3,15 +3,18 @@ package image
 import (
 	"context"
 	"errors"
+	"iter"
 	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/containerd/errdefs"
 	dockerspec "github.com/moby/docker-image-spec/specs-go/v1"
+	"github.com/moby/moby/api/types/jsonstream"
 	"github.com/moby/moby/client"
 )
 
@@ -116,6 +119,44 @@ func TestEnsureReportsWhatIsMissing(t *testing.T) {
 		}
 		if len(engine.pulled) > 0 {
 			t.Errorf("pulled %q, want no pull", engine.pulled)
+		}
+	})
+}
+
+// A slowPull reports progress each second, and never finishes.
+type slowPull struct {
+	fakeEngine
+	client.ImagePullResponse
+}
+
+func (s *slowPull) ImagePull(context.Context, string, client.ImagePullOptions) (client.ImagePullResponse, error) {
+	return s, nil
+}
+
+func (*slowPull) Close() error { return nil }
+
+func (*slowPull) JSONMessages(ctx context.Context) iter.Seq2[jsonstream.Message, error] {
+	return func(yield func(jsonstream.Message, error) bool) {
+		for yield(jsonstream.Message{Status: "Downloading"}, ctx.Err()) {
+			select {
+			case <-time.After(time.Second):
+			case <-ctx.Done():
+			}
+		}
+	}
+}
+
+func TestSlowPullNamesTheCommandToRunFirst(t *testing.T) {
+	const ref = "mirror.example/apache/kafka:4.4.0"
+	login(t.Context(), ref) // testcontainers initializes itself outside the bubble
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		err := pull(t.Context(), &slowPull{}, ref)
+		if want := "`docker pull " + ref + "`"; err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %s", err, want)
+		}
+		if took := time.Since(began); took != pullTimeout {
+			t.Errorf("got the error after %v, want it after %v", took, pullTimeout)
 		}
 	})
 }
