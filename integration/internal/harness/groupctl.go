@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -43,14 +44,31 @@ var built = sync.OnceValues(func() (string, error) {
 	return path, nil
 })
 
-// BuildGroupctl returns groupctl for a cluster. The first call builds it.
+// BuildGroupctl returns groupctl for a cluster. The first call builds it. Each call removes the
+// developer's groupctl settings from the process's environment, which every command inherits.
 func BuildGroupctl(t *testing.T, c *cluster.Cluster) Groupctl {
 	t.Helper()
+	if err := clearSettings(); err != nil {
+		t.Fatal(err)
+	}
 	path, err := built()
 	if err != nil {
 		t.Fatal(err)
 	}
 	return Groupctl{path, c}
+}
+
+// clearSettings unsets the GROUPCTL_* variables, and selects an empty profiles file.
+func clearSettings() error {
+	const profilesVariable = "GROUPCTL_PROFILES"
+	errs := []error{os.Setenv(profilesVariable, os.DevNull)}
+	for _, variable := range os.Environ() {
+		name, _, _ := strings.Cut(variable, "=")
+		if strings.HasPrefix(name, "GROUPCTL_") && name != profilesVariable {
+			errs = append(errs, os.Unsetenv(name))
+		}
+	}
+	return errors.Join(errs...)
 }
 
 // Envelope is the JSON envelope of one run.

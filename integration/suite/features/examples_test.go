@@ -96,12 +96,13 @@ func TestReadmeOnRealKafka(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	binaries := t.TempDir() + string(filepath.Separator)
-	for folder, packages := range map[string][]string{"../..": {"./kafka"}, "../../..": {"./examples/quickstart", "./cmd/groupctl"}} {
-		build := exec.Command("go", append([]string{"build", "-C", folder, "-buildvcs=false", "-o", binaries}, packages...)...)
+	for folder, program := range map[string]string{"../..": "./kafka", "../../..": "./examples/quickstart"} {
+		build := exec.Command("go", "build", "-C", folder, "-buildvcs=false", "-o", binaries, program)
 		if out, err := build.CombinedOutput(); err != nil {
-			t.Fatalf("build %v: %v: %s", packages, err, out)
+			t.Fatalf("build %s: %v: %s", program, err, out)
 		}
 	}
+	groupctl := harness.BuildGroupctl(t, nil).Path
 	free, err := net.Listen("tcp4", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -124,7 +125,7 @@ func TestReadmeOnRealKafka(t *testing.T) {
 	var outputs []string
 	for _, command := range regexp.MustCompile(`(?m)^\$ groupctl -b localhost:9092 (.*)$`).FindAllStringSubmatch(shown, -1) {
 		harness.Eventually(t, command[0]+" reports a settled group and no warning", func() (bool, string) {
-			out, err := exec.Command(binaries+"groupctl", append([]string{"-b", address}, strings.Fields(command[1])...)...).CombinedOutput()
+			out, err := exec.Command(groupctl, append([]string{"-b", address}, strings.Fields(command[1])...)...).CombinedOutput()
 			// Old records and missing commits add columns.
 			if err != nil || regexp.MustCompile(`groupctl:|Rebalance| AGE | UNCOMMITTED`).Match(out) {
 				return false, fmt.Sprint(err, string(out))
