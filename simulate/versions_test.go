@@ -80,7 +80,7 @@ func TestMembersOfTwoVersionsShareAGroup(t *testing.T) {
 			write(shared, filepath.Join(commit, path), strings.ReplaceAll(source, `"github.com/groupkit/groupkit/`, `"`+module+`/`))
 		}
 		write(shared, commit+"/go.mod", "module "+module+"\n\ngo 1.26.0\n") // it uses today's franz-go
-		mod += fmt.Sprintf("\nrequire %s v0.0.0\nreplace %[1]s => %s\n", module, filepath.Join(shared, commit))
+		mod += fmt.Sprintf("\nrequire %s v0.0.0\nreplace %[1]s => %q\n", module, filepath.Join(shared, commit))
 		if !slices.Contains(mixed, commit) {
 			continue // only the packages that a test imports are compiled
 		}

@@ -37,7 +37,7 @@ func refactored(t *testing.T, skips string) config {
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Skip("needs git, which make compat reads releases with")
 	}
-	root := t.TempDir()
+	root := filepath.Join(t.TempDir(), "check out (1)")
 	write := func(name, content string) {
 		if err := writeFile(filepath.Join(root, name), []byte(content), 0o644); err != nil {
 			t.Fatal(err)
