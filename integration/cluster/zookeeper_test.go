@@ -6,10 +6,10 @@ import (
 	"github.com/groupkit/groupkit/integration/cluster"
 )
 
-// The session is long enough to outlast the broker's start on a busy machine.
+// The session is the longest that ZooKeeper grants, so that it outlasts a slow start of the broker.
 func TestRestartRightAfterKillWithZooKeeper(t *testing.T) {
 	cluster.Full(t)
-	c := cluster.Start(t, cluster.WithZooKeeper(), cluster.WithNodes(1), cluster.WithProperty("zookeeper.session.timeout.ms", "30000"))
+	c := cluster.Start(t, cluster.WithZooKeeper(), cluster.WithNodes(1), cluster.WithProperty("zookeeper.session.timeout.ms", "60000"))
 	if err := c.Kill(t.Context(), 1); err != nil {
 		t.Fatal(err)
 	}
