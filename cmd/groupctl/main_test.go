@@ -4,6 +4,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"os"
 	"os/signal"
@@ -42,13 +43,23 @@ func runIn(t *testing.T, env session.Environment, args ...string) outcome {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
 	env.Stdout, env.Stderr = &stdout, &stderr
-	if env.Getenv == nil {
-		env.Getenv = func(string) string { return "" }
-	}
+	env.Getenv = withoutDefaultProfiles(env.Getenv)
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
 	code := root.Run(ctx, args, env)
 	return outcome{t, args, code, stdout.String(), stderr.String()}
+}
+
+// withoutDefaultProfiles selects an empty profiles file unless getenv names one, because the default file is the
+// developer's.
+func withoutDefaultProfiles(getenv func(string) string) func(string) string {
+	defaults := map[string]string{profilesVariable: os.DevNull}
+	return func(name string) string {
+		if getenv == nil {
+			return defaults[name]
+		}
+		return cmp.Or(getenv(name), defaults[name])
+	}
 }
 
 // runArgs runs a command line on a virtual network without brokers.
