@@ -68,7 +68,8 @@ func (k *Kafka) StartPartitions(cfg member.Config, open func(context.Context, me
 }
 
 // StartFunc is like Start, but calls run, which must run the member until ctx is
-// canceled, as transact.Run does. [Member.Calls] and [Member.Handled] stay empty.
+// canceled and then close it, as RunUntil and transact.Run do. [Member.Calls] and
+// [Member.Handled] stay empty.
 func (k *Kafka) StartFunc(cfg member.Config, run func(ctx context.Context, m *member.Member) error) *Member {
 	k.t.Helper()
 	return k.start(cfg, func(ctx context.Context, m *Member) error { return run(ctx, m.Member) })
