@@ -129,7 +129,7 @@ func (l *callLog) spy(b kgo.GroupBalancer) spyBalancer {
 	return spyBalancer{b, func(call string) error { l.add(call); return nil }}
 }
 
-// Relied on by classic.balancer and classic.Group.syncing.
+// Relied on by classic.balancer, classic.Group.syncing and classic.sharing.
 func TestKgoCallsBalancersInOrderOnOneGoroutine(t *testing.T) {
 	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
 		var log callLog

@@ -75,6 +75,7 @@ func options() map[string]option {
 		"ConsumeRegex":              is(kgo.ConsumeRegex(), "bool", true),
 		"ConsumeResetOffset":        is(kgo.ConsumeResetOffset(at), "kgo.Offset", at),
 		"ConsumeStartOffset":        is(kgo.ConsumeStartOffset(at), "kgo.Offset", at),
+		"ConsumeTopics":             is(kgo.ConsumeTopics("t"), "[]string", []string{"t"}, offline),
 		"ConsumerGroup":             is(group, "string", "g"),
 		"DefaultProduceTopic":       is(kgo.DefaultProduceTopic("t"), "string", "t"),
 		"DefaultProduceTopicAlways": is(kgo.DefaultProduceTopicAlways(), "bool", true, kgo.DefaultProduceTopic("t")),
@@ -135,7 +136,6 @@ func options() map[string]option {
 		"BalanceRacks":                       is(kgo.BalanceRacks(), "bool", true),
 		"BlockRebalanceOnPoll":               {opt: kgo.BlockRebalanceOnPoll()},
 		"ConsumePartitions":                  {opt: kgo.ConsumePartitions(nil)},
-		"ConsumeTopics":                      {opt: kgo.ConsumeTopics("t")},
 		"DisableAutoCommit":                  {opt: kgo.DisableAutoCommit()},
 		"DisableIdempotentWrite":             {opt: kgo.DisableIdempotentWrite()},
 		"GreedyAutoCommit":                   {opt: kgo.GreedyAutoCommit()},
@@ -159,7 +159,7 @@ func TestKgoReturnsEachOptionAsItWasSet(t *testing.T) {
 		if o.check == nil {
 			continue
 		}
-		client, err := kgo.NewClient(append(o.needs, o.opt, kgo.DisableClientMetrics())...) // never connects: it has no topics
+		client, err := kgo.NewClient(append(o.needs, o.opt, kgo.DisableClientMetrics())...) // never connects: it has no topics, or is offline
 		if err != nil {
 			t.Fatalf("kgo.%s: %v", name, err)
 		}

@@ -34,11 +34,13 @@ func (b *balancer) IsCooperative() bool { return b.protocol.Cooperative }
 // JoinGroupMetadata implements kgo.GroupBalancer.
 func (b *balancer) JoinGroupMetadata(topics []string, current map[string][]int32, generation int32) []byte {
 	g := b.group
+	g.balancing.Lock()
+	defer g.balancing.Unlock()
 	if b.first {
 		g.joining(topics)
 		g.static.prepare(g.ctx, g.channel.Load(), topics)
 		g.note = g.joinNote()
-		g.topics = slices.Sorted(slices.Values(topics))
+		g.noteTopics(topics)
 	}
 	owned := groupmeta.List(current)
 
@@ -75,6 +77,8 @@ func (b *balancer) MemberBalancer(members []kmsg.JoinGroupResponseMember) (kgo.G
 // ParseSyncAssignment implements kgo.GroupBalancer.
 func (b *balancer) ParseSyncAssignment(data []byte) (map[string][]int32, error) {
 	g := b.group
+	g.balancing.Lock()
+	defer g.balancing.Unlock()
 	a, err := groupmeta.DecodeAssignment(data)
 	if err != nil {
 		return nil, err

@@ -14,6 +14,7 @@
 //     attached late or a rebalance is interrupted.
 //   - Evictions and protocol conversions that kgo does not report are detected.
 //
-// One mutex guards the Group. It is never held during a request, an event or a callback.
+// One mutex guards the Group, apart from the state of a JoinGroup. It is never held during a
+// request, an event or a callback.
 // Each term has goroutines for its lease and for Lead; Stop waits for them.
 package classic

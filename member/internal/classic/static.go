@@ -40,8 +40,8 @@ const (
 )
 
 // A staticJoin is a JoinGroup of a static member that has no member id, and so may replace a previous
-// process without a rebalance. The zero value stands for any other JoinGroup. Only the goroutine
-// that manages the group uses it.
+// process without a rebalance. The zero value stands for any other JoinGroup. Group.balancing
+// guards it.
 type staticJoin struct {
 	active bool
 	topics []string

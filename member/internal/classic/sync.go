@@ -30,6 +30,7 @@ func (g *Group) synced(s syncResult) {
 	r := g.leading
 	client := g.client
 	traits := g.sentTraits
+	isShared := g.sharing.noteSync(client, !g.membership.synced)
 	g.leading = nil
 	g.membership.owned = owned
 	g.membership.synced = true
@@ -79,7 +80,10 @@ func (g *Group) synced(s syncResult) {
 		e.Generation = info.Generation
 	}
 	g.events.Emit(e)
-	if !rejoin { // otherwise the assignment may be that of a static member's previous process
+	switch {
+	case isShared:
+		g.warnShared()
+	case !rejoin: // otherwise the assignment may be that of a static member's previous process
 		g.checkSubscribed(owned)
 	}
 	if g.cfg.Owner != nil {
@@ -98,6 +102,20 @@ func (g *Group) synced(s syncResult) {
 	if rejoin && !delayed && client != nil {
 		client.ForceRebalance()
 	}
+}
+
+// noteTopics records the topics of a JoinGroup for checkSubscribed. If the next assignment may be
+// another client's, the topics of earlier JoinGroups stay valid.
+func (g *Group) noteTopics(topics []string) {
+	g.mu.Lock()
+	mayBeShared := g.sharing.isPossible()
+	g.mu.Unlock()
+	if !mayBeShared {
+		g.topics = nil
+	}
+	g.topics = append(g.topics, topics...)
+	slices.Sort(g.topics)
+	g.topics = slices.Compact(g.topics)
 }
 
 // checkSubscribed reports partitions of a topic that the member's JoinGroup did not list. That list includes
