@@ -44,6 +44,7 @@ func TestHooksWithTLSKeepTheirTerm(t *testing.T) {
 	if err := c.Stop(t.Context(), 1); err != nil {
 		t.Fatal(err)
 	}
+	time.Sleep(10 * time.Second) // connections are refused only until the container starts again
 	if err := c.Restart(t.Context(), 1); err != nil {
 		t.Fatal(err)
 	}
