@@ -12,9 +12,10 @@
 // # ACLs
 //
 // The client needs DESCRIBE on the groups and their topics. Some metrics need more:
-//   - Precise record ages: READ on the topics.
+//   - Record ages: READ on the topics. The exporter does not estimate them. It reports a denial in
+//     groupkit_look_problems, unless [Options.NoAge] is set.
 //   - Generations and the causes of rebalances: READ on __consumer_offsets.
-//   - The time until retention deletes records: DESCRIBE_CONFIGS on the topics.
+//   - The time until retention deletes records: READ and DESCRIBE_CONFIGS on the topics.
 //   - The name of an open transaction: READ on the topic, and DESCRIBE on the transactional ID.
 //
 // # Failures

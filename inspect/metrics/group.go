@@ -34,6 +34,7 @@ type group struct {
 	uncommitted, unknown, unseen int
 	counted                      bool // the counts above are set
 
+	unowned int64 // the last known result of [unownedRecords]
 	members memberGauges
 
 	goodAt time.Time    // start of the last fully successful poll
@@ -111,7 +112,7 @@ func (e *Exporter) applyPoll(at time.Time, answer inspect.Answer[[]inspect.Group
 		switch code := about[name]; {
 		case seen[name]:
 		case code == inspect.CodeGroupNotFound:
-			e.forget(name)
+			e.applyNotFound(g)
 		case code != "":
 			g.failed = code
 		case general != "":
@@ -146,6 +147,9 @@ func (g *group) update(found inspect.Group, at time.Time, hasCommits bool) bool 
 		g.generation = found.Generation
 	}
 	g.members.update(found, at, hasCommits)
+	if records, known := unownedRecords(found); known {
+		g.unowned = records
+	}
 	whole := found.State != nil && found.Members != nil && found.Lag != nil && found.Lag.Unknown == 0
 	if found.Lag == nil {
 		return false

@@ -8,13 +8,15 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/groupkit/groupkit/inspect"
 )
 
 const (
-	// perGroup and perPartition are the maximum numbers of series of each. A group's memberGauges
-	// add up to perMembers.
+	// perGroup and perPartition are the maximum numbers of series of each. A group can have up to
+	// maxOptional more; see [group.optionalSeries].
 	perGroup     = 19
-	perMembers   = 3
+	maxOptional  = 4
 	perPartition = 3
 )
 
@@ -68,7 +70,7 @@ func (e *Exporter) rows() ([]groupRow, []partitionRow, omitted) {
 	budget := e.options.MaxSeries
 	groups := make([]groupRow, 0, len(e.groups))
 	for _, name := range slices.Sorted(maps.Keys(e.groups)) {
-		if e.groups[name].isProgress && !e.named[name] {
+		if e.isHidden(e.groups[name]) {
 			continue
 		}
 		if e.groups[name].excluded {
@@ -82,9 +84,9 @@ func (e *Exporter) rows() ([]groupRow, []partitionRow, omitted) {
 		row := groupRow{group: e.groups[name], stalls: e.groups[name].stalls()}
 		row.lag, row.stable, row.age = row.sums()
 		groups = append(groups, row)
-		budget -= row.members.series()
+		budget -= row.optionalSeries()
 	}
-	if limit := max(1, budget/perGroup, e.options.MaxSeries/(perGroup+perMembers)); len(groups) > limit {
+	if limit := max(1, budget/perGroup, e.options.MaxSeries/(perGroup+maxOptional)); len(groups) > limit {
 		left.groups = len(groups) - limit
 		idle := func(g groupRow) int {
 			if g.lag == nil || *g.lag > 0 || len(g.described.Members) > 0 {
@@ -130,6 +132,9 @@ func (e *Exporter) renderPolls(t *text, left omitted) {
 	for key, code := range e.outages {
 		part, _, _ := strings.Cut(key.part, " ") // drop the topic or group name
 		problems[problemKey{part, code}]++
+	}
+	if len(e.denied) > 0 {
+		problems[problemKey{partAge, inspect.CodeNotAuthorized}] = len(e.denied)
 	}
 	t.metric("groupkit_look_problems", gauge, "Current poll failures, by part of the cluster and error code.")
 	for _, key := range slices.SortedFunc(maps.Keys(problems), func(a, b problemKey) int {
@@ -205,6 +210,11 @@ func (e *Exporter) renderGroups(t *text, groups []groupRow, now time.Time) {
 			t.sample(float64(g.lost), "group", g.name)
 		}
 	})
+	each("groupkit_group_unowned_records", gauge, "Records in subscribed partitions that have neither an owner nor a committed offset. Absent if there are none.", func(g groupRow) {
+		if g.unowned > 0 {
+			t.sample(float64(g.unowned), "group", g.name)
+		}
+	})
 	each("groupkit_group_stalled_partitions", gauge, "Partitions in which records are waiting, while their owners do not advance the committed offset.", func(g groupRow) {
 		if g.hasLag() {
 			t.sample(float64(len(g.stalls)), "group", g.name)
@@ -249,6 +259,15 @@ func (e *Exporter) renderGroups(t *text, groups []groupRow, now time.Time) {
 	each("groupkit_group_verdict", gauge, "1 for the most likely cause of the group's rebalances in the last 15 minutes, as named by 'groupctl group explain'.", func(g groupRow) {
 		t.sample(1, "group", g.name, "verdict", e.verdictOf(g.group, now))
 	})
+}
+
+// optionalSeries returns the number of series that the group has beyond perGroup, which is usually 0.
+func (g *group) optionalSeries() int {
+	n := g.members.series()
+	if g.unowned > 0 {
+		n++
+	}
+	return n
 }
 
 // hasLag reports whether the lag of the group was ever known.

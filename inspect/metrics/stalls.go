@@ -25,6 +25,20 @@ func (g *group) applyStall(change *watch.LagChange, at time.Time) {
 	g.stalled[key] = stall{since: at.Add(-change.For.Duration()), uncommitted: change.Committed < 0, transaction: transactionLabel(change.Transaction)}
 }
 
+// deletion is the event of a group's deletion, and the stalls that the group had.
+type deletion struct {
+	event   watch.Event
+	stalled map[partitionKey]stall
+}
+
+// isUndoneBy reports whether an event recreates the group between the same two polls. The group's
+// stalls then continue in Watch, which does not report them again.
+func (d deletion) isUndoneBy(event watch.Event) bool {
+	isSameGroup := d.event.Group != nil && d.event.Group.Group == event.Group.Group
+	isSamePeriod := d.event.After.Equal(event.After) && d.event.At.Equal(event.At)
+	return isSameGroup && isSamePeriod
+}
+
 // transactionLabel names a transaction, or returns "" for nil.
 func transactionLabel(t *watch.Transaction) string {
 	switch {

@@ -111,6 +111,24 @@ func TestAgeIsUnknownWithoutRead(t *testing.T) {
 	})
 }
 
+// A rate limit rules out the estimate.
+func TestAgeWithoutReadWarnsUnderARateLimit(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newFake(t, kfake.SeedTopics(1, "orders"), kfake.SeedTopics(50, offsetsTopic))
+		fill(t, fake, "orders", 0, 5)
+		commit(t, fake, "workers", "orders", 1)
+		fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: "orders", Err: kerr.TopicAuthorizationFailed, Count: -1})
+		in := inspect.New(newClient(t, fake), inspect.Rate(100))
+		answer, err := in.DescribeGroups(testContext(t), inspect.GroupDetails{Lag: true, Age: true}, "workers")
+		if err != nil || answer.Err() != nil {
+			t.Fatalf("got error %v, errors %+v; want none", err, answer.Errors)
+		}
+		if w := answer.Warnings; len(w) != 1 || w[0].Code != inspect.CodeNotAuthorized || w[0].Target != "orders" {
+			t.Errorf("got warnings %v, want NOT_AUTHORIZED for orders", w)
+		}
+	})
+}
+
 // Groups at different offsets of a partition share fetches, even if a batch is too large for the
 // shared request.
 func TestAgesTakeFewRequests(t *testing.T) {

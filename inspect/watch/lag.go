@@ -36,6 +36,10 @@ type backlog struct {
 // A stall ends when the committed offset changes or no record is waiting. It also ends if the
 // partition has had no owner, or has not been polled, for ten minutes. While a stall lasts, it is
 // reported again if a different open transaction starts to block the partition.
+//
+// A group's stalls are dropped without an event if a poll finds no group. They continue if the group
+// is deleted and recreated between two polls. The events of that deletion and creation are adjacent,
+// and have the same After and At.
 func (d *Differ) Offsets(poll OffsetsLook) []Event {
 	state, known := d.groups.known[poll.Group]
 	if !known || state.absent {

@@ -1,0 +1,87 @@
+package metrics
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/inspect/problem"
+)
+
+// partAge is the part under which groupkit_look_problems counts the topics where READ is denied.
+const partAge = "age"
+
+// applyDenials updates the topics whose records have no age because READ is denied, and returns the
+// new ones. Polls fetch only from partitions with lag, so a topic stays denied until a poll reads one
+// of its records, or no exported group consumes it. The caller holds e.mu.
+func (e *Exporter) applyDenials(answer inspect.Answer[[]inspect.Group]) (fresh []string) {
+	denied := map[string]bool{}
+	for _, p := range answer.Warnings {
+		if errors.Is(p.Cause, kerr.TopicAuthorizationFailed) {
+			denied[p.Target] = true
+		}
+	}
+	if len(denied)+len(e.denied) == 0 {
+		return nil
+	}
+	read := readTopics(answer.Data)
+	for topic := range e.denied {
+		if !read[topic] {
+			denied[topic] = true
+		}
+	}
+	consumed := e.consumedTopics()
+	maps.DeleteFunc(denied, func(topic string, _ bool) bool { return !consumed[topic] })
+	for _, topic := range slices.Sorted(maps.Keys(denied)) {
+		if !e.denied[topic] {
+			fresh = append(fresh, topic)
+		}
+	}
+	e.denied = denied
+	return fresh
+}
+
+// readTopics returns the topics in which a poll read a record.
+func readTopics(groups []inspect.Group) map[string]bool {
+	topics := map[string]bool{}
+	for _, g := range groups {
+		if g.Lag == nil {
+			continue
+		}
+		for _, row := range g.Lag.Partitions {
+			if row.Next != nil {
+				topics[row.Topic] = true
+			}
+		}
+	}
+	return topics
+}
+
+// consumedTopics returns the topics that count toward the age of an exported group. The caller holds e.mu.
+func (e *Exporter) consumedTopics() map[string]bool {
+	topics := map[string]bool{}
+	for _, g := range e.groups {
+		if g.excluded || e.isHidden(g) {
+			continue
+		}
+		for key, p := range g.partitions {
+			if !p.unsubscribed {
+				topics[key.Topic] = true
+			}
+		}
+	}
+	return topics
+}
+
+// logDenials logs the topics that [Exporter.applyDenials] returned.
+func (e *Exporter) logDenials(topics []string) {
+	if len(topics) == 0 {
+		return
+	}
+	message := fmt.Sprintf("cannot read the age of records in %s, so GroupLate and RecordsLostSoon cannot fire for them; grant READ on the topics, or pass --no-age", problem.FewOf(topics))
+	e.options.Logger.Warn(message, "part", partAge, "reason", inspect.CodeNotAuthorized)
+}
