@@ -102,6 +102,17 @@ groups:
           summary: Kafka deleted {{ $value | humanize }} records before the group {{ $labels.group }} consumed them.
           runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#recordslost
 
+      # Clients can take ten minutes to notice new partitions. Exempt the groups that use assign.Partial:
+      # groupkit_group_unowned_records{group!~"capped|other"} > 0
+      - alert: PartitionsUnowned
+        expr: groupkit_group_unowned_records > 0
+        for: 15m
+        labels:
+          severity: ticket
+        annotations:
+          summary: Records are waiting in partitions that no member of the group {{ $labels.group }} owns.
+          runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#partitionsunowned
+
       - alert: TopicUnsubscribed
         expr: groupkit_topic_unsubscribed_lag > 0
         for: 15m
@@ -133,10 +144,19 @@ groups:
 
       # The other alerts depend on the last successful poll. The rule does not compare with time(),
       # because the clocks of Prometheus and the exporter may differ.
+      # The clause on "up" finds one of several exporters: a target that was an exporter in the last day
+      # is down, and fewer exporters run than before, so none has replaced it. Only a number that lasted
+      # ten minutes counts, because an old pod and its replacement can overlap.
       - alert: GroupsNotSeen
         expr: >
           count by (job, instance) (changes(groupkit_group_look_timestamp_seconds[10m]) == 0 and groupkit_group_look_timestamp_seconds)
           or changes(groupkit_look_timestamp_seconds[10m]) == 0 and groupkit_look_timestamp_seconds
+          or (
+            up == 0
+            and on (job, instance) count_over_time(groupkit_look_timestamp_seconds[1d])
+            and on () count(groupkit_look_timestamp_seconds)
+              < max_over_time(min_over_time(count(groupkit_look_timestamp_seconds)[10m:1m])[1d:5m])
+          )
           or absent(groupkit_look_timestamp_seconds)
         for: 5m
         labels:

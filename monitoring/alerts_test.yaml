@@ -231,6 +231,40 @@ tests:
         eval_time: 90m
         exp_samples: [{labels: '{alertname="TopicUnsubscribed"}', value: 1}]
 
+  - name: records arrive in new partitions that the members never notice
+    interval: 1m
+    input_series:
+      - series: groupkit_look_timestamp_seconds
+        values: 0+60x90
+      - series: groupkit_group_members{group="orders"}
+        values: 3x90
+      - series: groupkit_group_unowned_records{group="orders"}
+        values: _x10 100+100x80
+    alert_rule_test:
+      - {eval_time: 24m, alertname: PartitionsUnowned, exp_alerts: []}
+      - eval_time: 25m
+        alertname: PartitionsUnowned
+        exp_alerts:
+          - exp_labels: {severity: ticket, group: orders}
+            exp_annotations:
+              summary: Records are waiting in partitions that no member of the group orders owns.
+              runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#partitionsunowned
+    promql_expr_test:
+      - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[90m]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="PartitionsUnowned"}', value: 1}]
+
+  - name: partitions are added twice, and the members notice them after ten minutes
+    interval: 1m
+    input_series:
+      - series: groupkit_look_timestamp_seconds
+        values: 0+60x90
+      - series: groupkit_group_members{group="orders"}
+        values: 3x90
+      - series: groupkit_group_unowned_records{group="orders"}
+        values: _x10 100+100x10 stale 100+100x10 stale
+    promql_expr_test: *nothing
+
   - name: the last member died, and records come
     interval: 1m
     input_series:
@@ -393,6 +427,139 @@ tests:
       - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[60m]))
         eval_time: 60m
         exp_samples: [{labels: '{alertname="GroupsNotSeen"}', value: 1}]
+
+  - name: one of two exporters is down for an hour, the other is redeployed meanwhile, and another program is down too
+    interval: 1m
+    input_series:
+      - series: groupkit_look_timestamp_seconds{job="pods",instance="production"}
+        values: 0+60x20 stale _x59 4860+60x9
+      - series: up{job="pods",instance="production"}
+        values: 1x20 0x59 1x9
+      - series: groupkit_look_timestamp_seconds{job="pods",instance="staging"}
+        values: 0+60x40 stale
+      - series: up{job="pods",instance="staging"}
+        values: 1x40 stale
+      - series: groupkit_look_timestamp_seconds{job="pods",instance="staging-2"}
+        values: _x42 2520+60x48
+      - series: up{job="pods",instance="staging-2"}
+        values: _x42 1x48
+      - series: up{job="pods",instance="other"}
+        values: 0x90
+    alert_rule_test:
+      - {eval_time: 25m, alertname: GroupsNotSeen, exp_alerts: []}
+      - eval_time: 26m
+        alertname: GroupsNotSeen
+        exp_alerts: &production
+          - exp_labels: {severity: ticket, job: pods, instance: production}
+            exp_annotations:
+              summary: The exporter is down or cannot poll consumer groups, so their other alerts are unreliable.
+              runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#groupsnotseen
+      - {eval_time: 80m, alertname: GroupsNotSeen, exp_alerts: *production}
+      - {eval_time: 82m, alertname: GroupsNotSeen, exp_alerts: []}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (count_over_time(ALERTS{alertstate="firing"}[90m]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="GroupsNotSeen",instance="production"}', value: 1}]
+
+  - name: the only exporter is down, and opens one ticket
+    interval: 1m
+    input_series:
+      - series: groupkit_look_timestamp_seconds{job="pods",instance="only"}
+        values: 0+60x20 stale
+      - series: up{job="pods",instance="only"}
+        values: 1x20 0x69
+    promql_expr_test:
+      - expr: count by (alertname, instance) (count_over_time(ALERTS{alertstate="firing"}[90m]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="GroupsNotSeen"}', value: 1}]
+
+  - name: one of two exporters restarts for three minutes
+    interval: 1m
+    input_series:
+      - series: groupkit_look_timestamp_seconds{job="pods",instance="staging"}
+        values: 0+60x90
+      - series: up{job="pods",instance="staging"}
+        values: 1x90
+      - series: groupkit_look_timestamp_seconds{job="pods",instance="production"}
+        values: 0+60x20 stale _x2 1440+60x66
+      - series: up{job="pods",instance="production"}
+        values: 1x20 0x2 1x66
+    promql_expr_test: *nothing
+
+  - name: one of two exporters is redeployed, and its new pod is slow to start
+    interval: 1m
+    input_series:
+      - series: groupkit_look_timestamp_seconds{job="pods",instance="staging"}
+        values: 0+60x90
+      - series: up{job="pods",instance="staging"}
+        values: 1x90
+      - series: groupkit_look_timestamp_seconds{job="pods",instance="old"}
+        values: 0+60x20 stale
+      - series: up{job="pods",instance="old"}
+        values: 1x20 0 stale
+      - series: groupkit_look_timestamp_seconds{job="pods",instance="new"}
+        values: _x30 1800+60x60
+      - series: up{job="pods",instance="new"}
+        values: _x22 0x7 1x60
+    promql_expr_test: *nothing
+
+  - name: two exporters are scaled down to one
+    interval: 1m
+    input_series:
+      - series: groupkit_look_timestamp_seconds{job="pods",instance="kept"}
+        values: 0+60x90
+      - series: up{job="pods",instance="kept"}
+        values: 1x90
+      - series: groupkit_look_timestamp_seconds{job="pods",instance="removed"}
+        values: 0+60x20 stale
+      - series: up{job="pods",instance="removed"}
+        values: 1x20 0 stale
+    promql_expr_test: *nothing
+
+  - name: an evicted pod remains a target, and its replacement works
+    interval: 1m
+    input_series:
+      - series: groupkit_look_timestamp_seconds{job="pods",instance="staging"}
+        values: 0+60x90
+      - series: up{job="pods",instance="staging"}
+        values: 1x90
+      - series: groupkit_look_timestamp_seconds{job="pods",instance="evicted"}
+        values: 0+60x20 stale
+      - series: up{job="pods",instance="evicted"}
+        values: 1x20 0x69
+      - series: groupkit_look_timestamp_seconds{job="pods",instance="new"}
+        values: _x23 1380+60x67
+      - series: up{job="pods",instance="new"}
+        values: _x23 1x67
+    promql_expr_test: *nothing
+
+  - name: the same, but the replacement starts before the evicted pod stops
+    interval: 1m
+    input_series:
+      - series: groupkit_look_timestamp_seconds{job="pods",instance="staging"}
+        values: 0+60x90
+      - series: up{job="pods",instance="staging"}
+        values: 1x90
+      - series: groupkit_look_timestamp_seconds{job="pods",instance="evicted"}
+        values: 0+60x20 stale
+      - series: up{job="pods",instance="evicted"}
+        values: 1x20 0x69
+      - series: groupkit_look_timestamp_seconds{job="pods",instance="new"}
+        values: _x18 1080+60x72
+      - series: up{job="pods",instance="new"}
+        values: _x18 1x72
+    promql_expr_test: *nothing
+
+  - name: the exporter may not read the records of a topic
+    interval: 1m
+    input_series:
+      - series: groupkit_look_timestamp_seconds
+        values: 0+60x90
+      - series: groupkit_group_look_timestamp_seconds{group="orders"}
+        values: 0+60x90
+      - series: groupkit_look_problems{part="age",reason="NOT_AUTHORIZED"}
+        values: 1x90
+    promql_expr_test: *nothing
 
   - name: the exporter's clock is an hour behind
     interval: 1m
