@@ -76,6 +76,19 @@ func (s *scene) write(producer *kgo.Client, age time.Duration, values ...string)
 	s.must(producer.ProduceSync(s.t.Context(), records...).FirstErr())
 }
 
+// writeToNewPartition adds a second partition to the topic, and produces a record there.
+func (s *scene) writeToNewPartition() {
+	added, err := kadm.NewClient(s.client()).CreatePartitions(s.t.Context(), 1, s.topic)
+	s.must(err)
+	s.must(added.Error())
+	producer := s.client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	harness.Eventually(s.t, "the new partition accepts a record", func() (bool, string) {
+		producer.ForceMetadataRefresh()
+		err := producer.ProduceSync(s.t.Context(), &kgo.Record{Topic: s.topic, Partition: 1}).FirstErr()
+		return err == nil, fmt.Sprint(err)
+	})
+}
+
 // traffic writes two records per second.
 func (s *scene) traffic() {
 	producer := s.client()

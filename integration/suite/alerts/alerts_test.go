@@ -101,6 +101,16 @@ var alertCases = []alertCase{
 		s.consume(kgo.ConsumeTopics(harness.NewTopic(s.t, s.c, 1)))
 		return func(explain.Verdict) { s.runPrinted(s.run("group", "describe", s.group)) }
 	}},
+	{group: "unowned", fires: "PartitionsUnowned", verdict: explain.UnownedPartitions, start: func(s *scene) func(explain.Verdict) {
+		s.write(s.client(), 0, "a")
+		leave := s.consume(kgo.MetadataMaxAge(time.Hour)) // it does not notice new partitions
+		harness.Eventually(s.t, "the member commits", func() (bool, string) { return harness.CommittedSum(s.t, s.c, s.group) > 0, "" })
+		s.writeToNewPartition()
+		return func(explain.Verdict) {
+			leave()
+			s.consume()
+		}
+	}},
 
 	{group: "transactional", symptom: `min_over_time(groupkit_group_lag{GROUP}[10m]) > 0 and groupkit_group_members > 0`, verdict: explain.Fine, start: func(s *scene) func(explain.Verdict) {
 		producer := s.transaction("transactional")
@@ -216,7 +226,7 @@ func TestAlertMatrix(t *testing.T) {
 		}
 	}
 	for _, test := range alertCases {
-		for _, metric := range []string{"stalled_partitions", "lost_records", "age_seconds"} {
+		for _, metric := range []string{"stalled_partitions", "lost_records", "unowned_records", "age_seconds"} {
 			r.await(t, fmt.Sprintf("groupkit_group_%s{group=%q}", metric, test.group), "0", func(v float64) bool { return v == 0 || metric == "age_seconds" && v < 5 })
 		}
 	}
