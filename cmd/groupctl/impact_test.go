@@ -5,6 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/connection"
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/inspect/predict"
@@ -47,6 +51,20 @@ func TestImpactOfABroker(t *testing.T) {
 		fake.run(t, "impact", "--brokers-down", "77").wantCode(exit.NotFound).
 			wantStderr("no such node as 77; choose from 0, 1, 2")
 		fake.run(t, "impact", "--racks-down", "moon").wantCode(exit.NotFound).wantStderr(`no such rack as "moon"`)
+	})
+}
+
+func TestImpactShowsALowerBoundIfItAssumesMinISR(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newCluster(t)
+		serveQuorum(t, fake.Cluster)
+		fake.run(t, "impact", "--brokers-down", "0").wantCode(exit.OK).wantNotInStdout("+")
+
+		fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.DescribeConfigs}, Resource: "orders", Err: kerr.TopicAuthorizationFailed, Count: -1})
+		fake.run(t, "impact", "--brokers-down", "0").wantCode(exit.OK).wantStdout(" 0+ ").wantStderr("DESCRIBE_CONFIGS")
+		fake.run(t, "impact", "--brokers-down", "0,1", "--rolling").wantCode(exit.OK).wantStdout(" 0+ ")
+		fake.run(t, "impact", "--brokers-down", "0,1,2").wantCode(exit.OK).wantStdout(" 52+ (52 new) ")
+		fake.run(t, "-o", "json", "impact", "--brokers-down", "0").wantCode(exit.OK).wantStdout(`"underMinIsr": []`)
 	})
 }
 
