@@ -11,9 +11,10 @@ import (
 	"github.com/groupkit/groupkit/inspect/problem"
 )
 
-// keepConsumers removes the groups that have neither a committed offset nor an assignment for topic.
+// keepConsumers removes the groups that have neither a committed offset nor an assignment for details.Topic.
 // The problems name the groups for which that could not be determined.
-func (in *Inspector) keepConsumers(ctx context.Context, topic string, groups map[string]*Group) []Problem {
+func (in *Inspector) keepConsumers(ctx context.Context, details GroupDetails, groups map[string]*Group) []Problem {
+	topic := details.Topic
 	stepCtx, cancel := rpc.Step(ctx, rpc.Half)
 	commits, unread := in.readCommits(stepCtx, groups)
 	cancel()
@@ -32,14 +33,16 @@ func (in *Inspector) keepConsumers(ctx context.Context, topic string, groups map
 	} else if found.Err != nil {
 		problems = append(problems, problem.From(found.Err, topic, fmt.Sprintf("find the topic %q", topic), fmt.Sprintf("DESCRIBE on the topic %q", topic)))
 	}
-	ownsTopic := func(m Member) bool { return isAssigned(m, aliases...) }
+	consumes := func(m Member) bool {
+		return isAssigned(m, aliases...) || details.WholeTopics && slices.Contains(m.Topics, topic)
+	}
 	for _, name := range wire.SortedKeys(groups) {
 		group := groups[name]
-		if commits.hasTopic(name, topic) || slices.ContainsFunc(group.Members, ownsTopic) {
+		if commits.hasTopic(name, topic) || slices.ContainsFunc(group.Members, consumes) {
 			continue
 		}
 		delete(groups, name)
-		if hasUnknownAssignments(group) {
+		if hasUnknownAssignments(group) || details.WholeTopics && hasPendingPattern(group) {
 			problems = append(problems, Problem{
 				Code: CodeRebalancing, Target: name,
 				Message: fmt.Sprintf("cannot determine whether the group %q consumes the topic %q: its coordinator reports no assignments during a rebalance; try again after the rebalance", name, topic),
@@ -69,6 +72,13 @@ func hasUnknownAssignments(group *Group) bool {
 	protocolType := cmp.Or(wire.OrEmpty(group.ProtocolType), wire.TypeConsumer)
 	isUnknown := func(m Member) bool { return m.Assigned == nil }
 	return protocolType == wire.TypeConsumer && slices.ContainsFunc(group.Members, isUnknown)
+}
+
+// hasPendingPattern reports whether a member subscribes by pattern, and the coordinator has yet to assign the
+// matching topics.
+func hasPendingPattern(group *Group) bool {
+	usesPattern := func(m Member) bool { return m.Topics == nil }
+	return wire.OrEmpty(group.State) == "Assigning" && slices.ContainsFunc(group.Members, usesPattern)
 }
 
 // isAssigned reports whether a member's current or target assignment includes the topic.

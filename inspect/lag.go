@@ -16,7 +16,7 @@ import (
 )
 
 // GroupLag is a group's consumer lag. It covers the partitions that its members subscribe to or are
-// assigned, and those with a committed offset.
+// assigned, and those with a committed offset. [GroupDetails.WholeTopics] adds the rest of their topics.
 //
 // Lag is measured in offsets, so it can exceed the number of records: transaction markers use one
 // offset each, and compaction leaves gaps.
@@ -180,14 +180,15 @@ type lagReader struct {
 	in      *Inspector
 	groups  map[string]*Group
 	commits commitsByGroup
+	details GroupDetails
 
 	errors, warnings []Problem
 }
 
 // addLags sets the lag of groups and their members. It reads committed offsets before end offsets;
 // otherwise a group that is caught up could appear to be past the log end.
-func (in *Inspector) addLags(ctx context.Context, groups map[string]*Group, ages, named bool) (errors, warnings []Problem) {
-	l := &lagReader{in: in, groups: groups}
+func (in *Inspector) addLags(ctx context.Context, groups map[string]*Group, details GroupDetails, named bool) (errors, warnings []Problem) {
+	l := &lagReader{in: in, groups: groups, details: details}
 	stepCtx, cancel := rpc.Step(ctx, rpc.Half)
 	l.commits, l.errors = in.readCommits(stepCtx, groups)
 	cancel()
@@ -216,7 +217,7 @@ func (in *Inspector) addLags(ctx context.Context, groups map[string]*Group, ages
 	}
 	slices.SortFunc(all, rpc.PartitionID.Compare)
 	readingEnds := ctx
-	if ages {
+	if details.Age {
 		readingEnds, cancel = rpc.Step(ctx, rpc.Most)
 		defer cancel()
 	}
@@ -227,7 +228,7 @@ func (in *Inspector) addLags(ctx context.Context, groups map[string]*Group, ages
 	for _, name := range wire.SortedKeys(groups) {
 		l.addLag(groups[name], counts[name], found.ByName, ends)
 	}
-	if ages {
+	if details.Age {
 		l.warnings = append(l.warnings, in.addAges(ctx, groups, found.ByName, committedAt)...)
 	}
 	if named {
@@ -277,7 +278,10 @@ func (l *lagReader) rows(group *Group, topics map[string]*rpc.TopicLeaders, each
 	owners := partitionOwners{}
 	owners.addSubscribed(group.Members, topics)
 	owners.addCommitted(commits)
-	owners.addAssigned(group) // last, because only assignments name an owner
+	owners.addAssigned(group) // after those, because only assignments name an owner
+	if l.details.WholeTopics {
+		owners.completeTopics(currentTopics(group), topics)
+	}
 	for _, topic := range wire.SortedKeys(owners) {
 		for _, p := range wire.SortedKeys(owners[topic]) {
 			row := PartitionLag{Topic: topic, Partition: p, Member: owners[topic][p]}
@@ -338,6 +342,22 @@ func (o partitionOwners) addAssigned(group *Group) {
 			owners := o.ofTopic(tp.Topic)
 			for _, p := range tp.Partitions {
 				owners[p] = owner
+			}
+		}
+	}
+}
+
+// completeTopics adds the other partitions of each topic that has one. If consumed is not nil, it skips the topics
+// outside it, which have only leftover commits.
+func (o partitionOwners) completeTopics(consumed map[string]bool, topics map[string]*rpc.TopicLeaders) {
+	for topic, owners := range o {
+		isLeftover := consumed != nil && !consumed[topic]
+		if isLeftover || len(owners) == 0 || topics[topic] == nil {
+			continue
+		}
+		for p := range int32(len(topics[topic].Leaders)) {
+			if _, isAdded := owners[p]; !isAdded {
+				owners[p] = nil
 			}
 		}
 	}

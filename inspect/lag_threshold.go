@@ -11,6 +11,10 @@ package inspect
 //     recreated.
 //   - A partition without a committed offset. Depending on auto.offset.reset, its lag is anything
 //     up to the size of its log.
+//
+// Only [GroupLag.Partitions] count, so the result is false if there are none. That does not mean
+// that the group has caught up: a new classic group has no partitions until its first rebalance
+// ends. Check their number too, and see [GroupDetails.WholeTopics].
 func (l *GroupLag) Exceeds(records int64) *bool {
 	if l == nil {
 		return nil

@@ -64,9 +64,9 @@ func countPartitions(n int) string {
 	return fmt.Sprintf("%d partitions", n)
 }
 
-// markUnsubscribed marks the partitions of topics that the group's members no longer consume, and
-// returns a warning for each such topic with lag.
-func markUnsubscribed(group *Group) []Problem {
+// currentTopics returns the topics that a stable group's members consume. It returns nil if they are unknown, or if
+// there are none.
+func currentTopics(group *Group) map[string]bool {
 	if wire.OrEmpty(group.State) != stateStable {
 		return nil
 	}
@@ -84,6 +84,16 @@ func markUnsubscribed(group *Group) []Problem {
 		}
 	}
 	if len(consumed) == 0 {
+		return nil
+	}
+	return consumed
+}
+
+// markUnsubscribed marks the partitions of topics that the group's members no longer consume, and
+// returns a warning for each such topic with lag.
+func markUnsubscribed(group *Group) []Problem {
+	consumed := currentTopics(group)
+	if consumed == nil {
 		return nil
 	}
 	lags := map[string]int64{}

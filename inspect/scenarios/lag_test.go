@@ -132,6 +132,42 @@ func TestLagEdgeCases(t *testing.T) {
 	})
 }
 
+func TestLagOfWholeTopics(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newFake(t, kfake.SeedTopics(2, "orders", "former"), kfake.SeedTopics(50, offsetsTopic))
+		fill(t, fake, "former", 1, 10)
+		commit(t, fake, "stopped", "former", 0)
+		commit(t, fake, "moved", "former", 0)
+		joinGroup(t, fake, "moved", 1, kgo.DisableAutoCommit())
+		for _, test := range []struct {
+			group       string
+			wholeTopics bool
+			want        []string
+		}{
+			{"stopped", false, []string{"former-0"}},
+			{"stopped", true, []string{"former-0", "former-1"}},
+			{"moved", true, []string{"former-0", "orders-0 (owned)", "orders-1 (owned)"}},
+		} {
+			details := inspect.GroupDetails{Lag: true, WholeTopics: test.wholeTopics}
+			answer, err := inspect.New(newClient(t, fake)).DescribeGroups(testContext(t), details, test.group)
+			if err != nil || answer.Err() != nil {
+				t.Fatal(err, answer.Err())
+			}
+			var got []string
+			for _, p := range answer.Data[0].Lag.Partitions {
+				name := fmt.Sprintf("%s-%d", p.Topic, p.Partition)
+				if p.Member != nil {
+					name += " (owned)"
+				}
+				got = append(got, name)
+			}
+			if !slices.Equal(got, test.want) {
+				t.Errorf("%s with WholeTopics %v: got %v, want %v", test.group, test.wholeTopics, got, test.want)
+			}
+		}
+	})
+}
+
 func TestLagOfMembers(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(4, "orders"), kfake.SeedTopics(50, offsetsTopic))
