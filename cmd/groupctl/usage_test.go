@@ -144,6 +144,8 @@ func TestUsage(t *testing.T) {
 		{"-b x group list --topic=", "--topic is empty"},
 		{"-b x group list --max-lag -1", "use 0 or more"},
 		{"-b x group describe g --max-lag=-1", "use 0 or more"},
+		{"-b x group describe g --strict", "add --max-lag or --max-age"},
+		{"-b x group list --lag --strict", "add --max-lag or --max-age"},
 		{"-b x group list --max-age=-1s", "such as 5m"},
 		{"-b x group list --max-age 5", "a duration with a unit"},
 	} {

@@ -81,7 +81,7 @@ and READ on __consumer_offsets. A groupkit leader with Announce is shown without
 BLOCKED-BY needs READ on the topic and DESCRIBE on the transactional id.`,
 		Example: `  groupctl -b localhost:9092 group describe orders
   groupctl -b localhost:9092 group describe orders --partitions
-  groupctl -b localhost:9092 group describe orders --max-lag 10000 --max-age 5m
+  groupctl -b localhost:9092 group describe orders --max-lag 10000 --max-age 5m --strict
   groupctl -b localhost:9092 -o wide group describe orders
   groupctl -b localhost:9092 -o json group describe orders | jq -r '.data[].leader'
   groupctl -b localhost:9092 -o json group describe billing-reports | jq -r '.data[].elected.payloadText'`,
@@ -102,7 +102,8 @@ BLOCKED-BY needs READ on the topic and DESCRIBE on the transactional id.`,
 			Options: []inspect.Option{progress},
 			Inspect: func(ctx context.Context, in *inspect.Inspector) (inspect.Answer[[]inspect.Group], error) {
 				defer status.Clear()
-				answer, err := in.DescribeGroups(ctx, inspect.GroupDetails{Log: true, Lag: true, Age: true, AwaitFailover: awaitsFailover(s)}, groups...)
+				details := inspect.GroupDetails{Log: true, Lag: true, Age: true, WholeTopics: limits.strict, AwaitFailover: awaitsFailover(s)}
+				answer, err := in.DescribeGroups(ctx, details, groups...)
 				if err == nil {
 					limits.evaluate(&answer)
 				}

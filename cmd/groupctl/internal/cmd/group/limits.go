@@ -13,11 +13,12 @@ import (
 	"github.com/groupkit/groupkit/inspect/deadletters"
 )
 
-// limits implements --max-lag and --max-age.
+// limits implements --max-lag, --max-age and --strict.
 type limits struct {
 	command *cobra.Command
 	lag     int64
 	age     time.Duration
+	strict  bool
 	// allGroups is set when listing groups. The groups that track replay progress are then ignored.
 	allGroups bool
 	// exceeded is set if a group is known to exceed a limit.
@@ -25,12 +26,17 @@ type limits struct {
 }
 
 const limitsHelp = `With --max-lag or --max-age, the exit code is 4 if any group exceeds a limit. Otherwise it is
-5 if a limit could not be checked, and 3 if no group was found.`
+5 if a limit could not be checked, and 3 if no group was found.
+
+By default, a check can miss partitions without a committed offset while a group is empty or
+rebalancing. --strict includes them. It also exits with 5 if a rebalance hides the group's
+subscriptions, if a subscribed topic is missing or unauthorized, or if no partition is known.`
 
 func (l *limits) addTo(command *cobra.Command) {
 	l.command = command
 	command.Flags().Int64Var(&l.lag, "max-lag", 0, "exit with 4 if a group's lag exceeds this many records")
 	command.Flags().DurationVar(&l.age, "max-age", 0, "exit with 4 if a group has an unprocessed record older than this, such as 5m")
+	command.Flags().BoolVar(&l.strict, "strict", false, "with a limit, exit with 5 if partitions could be missing from the check")
 }
 
 // isSet reports whether any limit was given. Zero is a valid limit.
@@ -44,6 +50,9 @@ func (l *limits) check() error {
 	}
 	if l.age < 0 {
 		return exit.Usagef("invalid --max-age %v: use 0 or more, such as 5m", l.age)
+	}
+	if l.strict && !l.isSet() {
+		return exit.Usagef("--strict needs a limit; add --max-lag or --max-age")
 	}
 	return nil
 }
@@ -63,6 +72,9 @@ func (l *limits) evaluate(answer *inspect.Answer[[]inspect.Group]) {
 	for _, g := range answer.Data {
 		if l.allGroups && (deadletters.IsProgress(g) || g.TransactOf != nil) {
 			continue
+		}
+		if why := l.whyIncomplete(g); why != "" {
+			l.record(answer, g, nil, "exceeds a limit", "", why)
 		}
 		if l.hasLag() {
 			l.record(answer, g, g.Lag.Exceeds(l.lag), "is more than "+output.Count(int(l.lag), "record")+" behind", groupLag(g), whyLagUnknown(g.Lag))

@@ -91,7 +91,8 @@ AGE needs READ on those topics, and LOST-IN needs DESCRIBE_CONFIGS.`,
 		hasOffline := false // the list is then partial, even if it is empty
 		return limits.setExitCode(s, session.Run(command, s, session.Query[[]inspect.Group]{
 			Inspect: func(ctx context.Context, in *inspect.Inspector) (inspect.Answer[[]inspect.Group], error) {
-				answer, err := in.DescribeGroups(ctx, inspect.GroupDetails{Lag: lag, Age: lag, Topic: topic, AwaitFailover: awaitsFailover(s)})
+				details := inspect.GroupDetails{Lag: lag, Age: lag, WholeTopics: limits.strict, Topic: topic, AwaitFailover: awaitsFailover(s)}
+				answer, err := in.DescribeGroups(ctx, details)
 				hasOffline = slices.ContainsFunc(answer.Errors, isOfflineOffsets)
 				answer.Data = slices.DeleteFunc(answer.Data, func(g inspect.Group) bool {
 					return !oneOf(g.Type, types) || !oneOf(g.State, states)
