@@ -63,6 +63,45 @@ func TestLagWithDeletedRecordsAndOpenTransactions(t *testing.T) {
 	}
 }
 
+func TestLagGateOpensOnlyForAGroupThatHasCaughtUp(t *testing.T) {
+	t.Parallel()
+	c := cluster.Shared(t)
+	ctl := harness.BuildGroupctl(t, c)
+	topic, group := harness.NewTopic(t, c, 2), harness.UniqueName(t, "group")
+	admin := kadm.NewClient(harness.NewClient(t, c))
+	harness.Produce(t, c, topic, 20) // 10 per partition
+	wantCodes := func(plain, strict int) {
+		t.Helper()
+		ctl.Run(t, plain, nil, "group", "describe", group, "--max-lag", "5")
+		ctl.Run(t, strict, nil, "group", "describe", group, "--max-lag", "5", "--strict")
+	}
+	commit := func(partition int32, offset int64) {
+		t.Helper()
+		offsets := kadm.Offsets{}
+		offsets.AddOffset(topic, partition, offset, -1)
+		if err := harness.CommitOffsets(t.Context(), admin, group, offsets); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	// The first member stops before it commits.
+	reader := harness.StartReader(t, c, group, topic, kgo.DisableAutoCommit())
+	harness.WaitStable(t, c, group, topic, 1, 2)
+	reader.Client.LeaveGroup()
+	harness.Eventually(t, "the check fails for lack of partitions", func() (bool, string) {
+		answer, err := ctl.TryJSON(t, 5, nil, "group", "describe", group, "--max-lag", "5")
+		seen := fmt.Sprint(err, answer.Errors)
+		// The coordinator deletes such a group every ten minutes.
+		return strings.Contains(seen, "neither assigned partitions nor committed offsets") || strings.Contains(seen, "GROUP_NOT_FOUND"), seen
+	})
+	commit(0, 10)
+	wantCodes(0, 5)
+	commit(1, 4)
+	wantCodes(4, 4)
+	commit(1, 10)
+	wantCodes(0, 0)
+}
+
 func TestSlowRevocationBlocksReconciliation(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
