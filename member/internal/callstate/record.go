@@ -2,6 +2,7 @@ package callstate
 
 import (
 	"context"
+	"reflect"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -31,6 +32,11 @@ func (c *recordContext) Value(key any) any {
 // belong to that one's call.
 func WithValues(ctx, values context.Context) context.Context {
 	return &recordContext{ctx, context.WithoutCancel(values)}
+}
+
+// SameContext reports whether a and b are the same pointer. Comparing a user's context of another kind could panic.
+func SameContext(a, b context.Context) bool {
+	return reflect.TypeOf(a).Kind() == reflect.Pointer && a == b
 }
 
 // Values returns a context with the values of a single record, without its cancellation. For a batch it

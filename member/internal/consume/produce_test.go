@@ -167,3 +167,26 @@ func TestUnownedOutputThatKeepsFailingCostsNoBackoffPerRecord(t *testing.T) {
 		w.want(100)
 	})
 }
+
+// outputContexts is a kgo hook that collects the contexts of produced records.
+type outputContexts map[context.Context]bool
+
+func (seen outputContexts) OnProduceRecordBuffered(r *kgo.Record) { seen[r.Context] = true }
+
+func TestProduceSharesAContextWhileAMonitorAddsTheSameValues(t *testing.T) {
+	type key struct{}
+	values := context.WithValue(context.Background(), key{}, true)
+	monitor := func(context.Context, []*kgo.Record) (context.Context, func(member.HandlerCall)) { return values, nil }
+	inWorld(t, 100, func(t *testing.T, w *world) {
+		seen := make(outputContexts)
+		cfg := member.Config{Monitors: []member.Monitor{monitor}, Client: []kgo.Opt{kgo.WithHooks(seen)}}
+		w.run(cfg, func(m *member.Member) member.Handler {
+			return member.Each(func(ctx context.Context, r *kgo.Record) error {
+				return m.Produce(ctx, &kgo.Record{Topic: "out"}, &kgo.Record{Topic: "out", Context: r.Context})
+			})
+		}).WaitCommitted()
+		if len(seen) == 0 || len(seen) > 10 {
+			t.Errorf("got %d contexts for the output of 100 records, want one for each of a few calls", len(seen))
+		}
+	})
+}

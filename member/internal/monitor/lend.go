@@ -2,7 +2,6 @@ package monitor
 
 import (
 	"context"
-	"reflect"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -28,11 +27,8 @@ func lend(records []*kgo.Record) []*kgo.Record {
 type merger struct{ ctx, values, merged context.Context }
 
 func (m *merger) of(ctx, values context.Context) context.Context {
-	if !isSame(ctx, m.ctx) || !isSame(values, m.values) {
+	if !callstate.SameContext(ctx, m.ctx) || !callstate.SameContext(values, m.values) {
 		*m = merger{ctx, values, callstate.WithValues(ctx, values)}
 	}
 	return m.merged
 }
-
-// isSame reports whether a and b are the same pointer. Comparing a user's context of another kind could panic.
-func isSame(a, b context.Context) bool { return reflect.TypeOf(a).Kind() == reflect.Pointer && a == b }

@@ -9,10 +9,12 @@ import (
 // A Pending delays the report of a call that returned nil, until the work that it deferred has settled. Each
 // piece of work calls Settle or Resume, once. A nil *Pending does nothing.
 type Pending struct {
+	set *Set
+
 	mu      sync.Mutex
 	open    int
 	outcome Outcome
-	call    *Span // nil while the handler runs, or if it has failed
+	call    report // not open while the handler runs, or if it has failed
 }
 
 // Defer counts a piece of work for the call that is being reported. It returns nil if there is none.
@@ -25,7 +27,7 @@ func (s *Span) Defer(call *callstate.Call) (p *Pending) {
 			return
 		}
 		if s.pending == nil {
-			s.pending = &Pending{open: 1, outcome: Handled} // 1 for the handler
+			s.pending = &Pending{set: s.set, open: 1, outcome: Handled} // 1 for the handler
 		}
 		p = s.pending
 		p.mu.Lock()
@@ -38,9 +40,9 @@ func (s *Span) Defer(call *callstate.Call) (p *Pending) {
 // adopt takes over the report of a call that returned nil.
 func (p *Pending) adopt(s *Span) {
 	p.mu.Lock()
-	p.call = &Span{set: s.set, each: s.each, report: s.report}
+	p.call = s.report
 	p.mu.Unlock()
-	s.report = report{}
+	s.report = report{epoch: s.epoch}
 	p.Settle(Handled)
 }
 
@@ -56,13 +58,13 @@ func (p *Pending) Settle(outcome Outcome) {
 	}
 	last := p.open == 0
 	p.mu.Unlock()
-	if !last || p.call == nil {
+	if !last || !p.call.open {
 		return
 	}
 	if p.outcome != Handled {
 		p.call.unhandle()
 	}
-	p.call.end(p.outcome, false)
+	p.call.send(p.set, p.outcome, false)
 }
 
 // Resume makes the call the last one of s, as if the handler had returned err after that many records.
@@ -73,11 +75,11 @@ func (p *Pending) Resume(s *Span, handled int, err error) {
 	p.mu.Lock()
 	call := p.call
 	p.mu.Unlock()
-	if call == nil {
+	if !call.open {
 		return
 	}
 	s.end(Retried, false)
-	s.report = call.report
+	s.report = call
 	s.unhandle()
 	s.call.Err = err
 	if !s.each { // otherwise the call is only the failed record

@@ -279,18 +279,23 @@ func (s *Span) end(outcome Outcome, continued bool) {
 			return
 		}
 	}
-	s.open = false
-	s.call.Outcome, s.call.Continued = outcome, continued
-	for _, done := range slices.Backward(s.done) {
-		s.set.guard(s.partition, func() { done.Report(s.call) })
+	s.send(s.set, outcome, continued)
+}
+
+// send tells the monitors the outcome of the call.
+func (r *report) send(set *Set, outcome Outcome, continued bool) {
+	r.open = false
+	r.call.Outcome, r.call.Continued = outcome, continued
+	for _, done := range slices.Backward(r.done) {
+		set.guard(r.partition, func() { done.Report(r.call) })
 	}
 	if !continued {
-		s.values = nil
+		r.values = nil
 	}
 }
 
 // unhandle notes that the work of a call that returned nil has not succeeded.
-func (s *Span) unhandle() {
-	s.call.Left += s.call.Handled
-	s.call.Handled = 0
+func (r *report) unhandle() {
+	r.call.Left += r.call.Handled
+	r.call.Handled = 0
 }

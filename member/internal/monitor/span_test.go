@@ -104,3 +104,27 @@ func TestEachGivesEveryRecordItsOwnValuesAndCopy(t *testing.T) {
 		}
 	}
 }
+
+func TestEachAllocatesLittleForACallWithPendingWork(t *testing.T) {
+	monitor := func(context.Context, []*kgo.Record) (context.Context, Reporter) { return nil, discard{} }
+	span := (&Set{Funcs: []Func{monitor}}).NewSpan(true)
+	call := &callstate.Call{Style: callstate.Each}
+	span.Enter(t.Context(), call, nil)
+	var pending *Pending
+	handle := func(context.Context, *kgo.Record) error {
+		pending = span.Defer(call)
+		return nil
+	}
+	record := new(kgo.Record)
+	got := testing.AllocsPerRun(100, func() {
+		_ = span.Handle(t.Context(), call, record, handle)
+		pending.Settle(Handled)
+	})
+	if got > 3 {
+		t.Errorf("got %v allocations per record, want at most 3: the monitor's copy, the Pending and its reporters", got)
+	}
+}
+
+type discard struct{}
+
+func (discard) Report(Call) {}
