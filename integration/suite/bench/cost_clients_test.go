@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -64,11 +65,30 @@ func (c *clientBench) run(client string, topic *gridTopic, env []string, args ..
 	return report
 }
 
+// comparedClients are the rows of BenchmarkClients.
+var comparedClients = []struct{ name, title string }{
+	{"member", "`Member`"},
+	{"sarama", "sarama"},
+	{"kafka-go", "kafka-go"},
+	{"confluent-kafka-go", "confluent-kafka-go"},
+	{"member-checklist", "`Member` with metrics"},
+	{"member-batch-metrics", "`Member` with metrics, batch handler"},
+	{"sarama-metrics", "sarama with metrics"},
+}
+
+// A clientWorkload is a column of BenchmarkClients.
+type clientWorkload struct {
+	name, title string
+	topic       *gridTopic
+	args        []string
+	of          func(clientReport) float64
+	format      string
+	sleeps      bool // so the clients run side by side, and their results vary little
+}
+
 // BenchmarkClients compares a Member with other libraries, and prints a Markdown table of medians. Each run is a new
 // process and group.
 func BenchmarkClients(b *testing.B) {
-	const rounds = 3
-	clients := []string{"member", "member-checklist", "sarama", "kafka-go", "confluent-kafka-go"}
 	c := newClientBench(b, 1)
 	large, _ := c.input(gridCell{Partitions: 12}, gridWindow/2)
 	small, _ := c.input(gridCell{Partitions: 12, Shape: gridSmall}, gridWindow/4)
@@ -77,40 +97,52 @@ func BenchmarkClients(b *testing.B) {
 	perRecord := func(r clientReport) float64 { return r.CPU.Seconds() * 1e6 / float64(r.Records) }
 	millicores := func(r clientReport) float64 { return 1000 * r.CPU.Seconds() / r.Elapsed.Seconds() }
 	resident := func(r clientReport) float64 { return float64(r.Resident) / (1 << 20) }
-	table := "| | `Member` | With the checklist | sarama | kafka-go | confluent-kafka-go |\n|---|--:|--:|--:|--:|--:|\n"
-	for _, row := range []struct {
-		name, title string
-		topic       *gridTopic
-		args        []string
-		of          func(clientReport) float64
-		together    bool // the clients mostly sleep
-	}{
-		{"large", "Backlog of 1 KiB records, µs each", large, nil, perRecord, false},
-		{"small", "Backlog of 100 B records with lz4, µs each", small, nil, perRecord, false},
-		{"forward", "Forwarding a backlog, µs per record", large, []string{"-output", c.output.name}, perRecord, false},
-		{"idle", "Idle, millicores", c.create(12), []string{"-records=0", "-warm-up=10s", "-limit=20s"}, millicores, true},
-		{"behind", "Behind, peak resident MiB", compressed, []string{slowHandler, "-limit=40s"}, resident, true},
+	header, alignment := "| |", "|---|"
+	cells := make([]string, len(comparedClients))
+	for _, w := range []clientWorkload{
+		{"large", "1 KiB, µs", large, nil, perRecord, "%.1f", false},
+		{"small", "100 B with lz4, µs", small, nil, perRecord, "%.1f", false},
+		{"forward", "Forwarding, µs", large, []string{"-output", c.output.name}, perRecord, "%.1f", false},
+		{"idle", "Idle, millicores", c.create(12), []string{"-records=0", "-warm-up=10s", "-limit=20s"}, millicores, "%.1f", true},
+		{"behind", "Behind, peak resident MiB", compressed, []string{slowHandler, "-limit=40s"}, resident, "%.0f", true},
 	} {
-		b.Run(row.name, func(*testing.B) {
-			values := make([][]float64, len(clients))
-			for range rounds {
-				var running sync.WaitGroup
-				for i, client := range clients {
-					running.Go(func() { values[i] = append(values[i], row.of(c.run(client, row.topic, nil, row.args...))) })
-					if !row.together {
-						running.Wait()
-					}
-				}
-				running.Wait()
+		b.Run(w.name, func(*testing.B) {
+			header += " " + w.title + " |"
+			alignment += "--:|"
+			for i, values := range c.compare(w) {
+				cells[i] += " " + fmt.Sprintf(w.format, median(values)) + " |"
 			}
-			table += "| " + row.title
-			for _, v := range values {
-				table += fmt.Sprintf(" | %.3g", median(v))
-			}
-			table += " |\n"
 		})
 	}
-	fmt.Fprintf(os.Stderr, "\n%s\n", table)
+	fmt.Fprintf(os.Stderr, "\n%s\n%s\n", header, alignment)
+	for i, client := range comparedClients {
+		fmt.Fprintf(os.Stderr, "| %s |%s\n", client.title, cells[i])
+	}
+}
+
+// compare returns the results of each of comparedClients. Their order changes with each round, so that none always
+// follows the same one.
+func (c *clientBench) compare(w clientWorkload) [][]float64 {
+	rounds := 9
+	if w.sleeps {
+		rounds = 3
+	}
+	random := rand.New(rand.NewPCG(1, 0))
+	values := make([][]float64, len(comparedClients))
+	for range rounds {
+		var running sync.WaitGroup
+		for _, i := range random.Perm(len(comparedClients)) {
+			running.Go(func() {
+				report := c.run(comparedClients[i].name, w.topic, nil, w.args...)
+				values[i] = append(values[i], w.of(report))
+			})
+			if !w.sleeps {
+				running.Wait()
+			}
+		}
+		running.Wait()
+	}
+	return values
 }
 
 // A behindSetting is a row of BenchmarkBehind.

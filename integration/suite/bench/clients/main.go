@@ -41,12 +41,14 @@ type job struct {
 
 // The clients return only if they fail.
 var clients = map[string]func(*job) error{
-	"member":             consumeEach,
-	"member-batch":       consumeBatches,
-	"member-checklist":   consumeWithChecklist,
-	"sarama":             consumeWithSarama,
-	"kafka-go":           consumeWithKafkaGo,
-	"confluent-kafka-go": consumeWithConfluent,
+	"member":               consumeEach,
+	"member-batch":         consumeBatches,
+	"member-checklist":     consumeWithChecklist,
+	"member-batch-metrics": consumeBatchesWithChecklist,
+	"sarama":               consumeWithSarama,
+	"sarama-metrics":       consumeWithSaramaAndMetrics,
+	"kafka-go":             consumeWithKafkaGo,
+	"confluent-kafka-go":   consumeWithConfluent,
 }
 
 func main() {

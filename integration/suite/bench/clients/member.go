@@ -37,8 +37,18 @@ func (h outputHook) OnProduceRecordUnbuffered(_ *kgo.Record, err error) {
 
 func consumeEach(j *job) error { return runEach(j, memberConfig(j)) }
 
-// consumeWithChecklist has the configuration of docs/start/production-checklist.md.
-func consumeWithChecklist(j *job) error {
+func consumeBatches(j *job) error { return runBatches(j, memberConfig(j)) }
+
+func consumeWithChecklist(j *job) error { return runEach(j, checklistConfig(j)) }
+
+func consumeBatchesWithChecklist(j *job) error {
+	cfg := checklistConfig(j)
+	cfg.MaxBatch = 100
+	return runBatches(j, cfg)
+}
+
+// checklistConfig returns the configuration of docs/start/production-checklist.md.
+func checklistConfig(j *job) member.Config {
 	metrics := prom.New(j.group)
 	cfg := memberConfig(j)
 	cfg.HandOver = true
@@ -49,7 +59,7 @@ func consumeWithChecklist(j *job) error {
 	cfg.OnEvent = metrics.Observe
 	cfg.Monitors = []member.Monitor{metrics.Monitor}
 	cfg.Client = append(cfg.Client, kgo.InstanceID(j.group), kgo.SessionTimeout(20*time.Second), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
-	return runEach(j, cfg)
+	return cfg
 }
 
 func runEach(j *job, cfg member.Config) error {
@@ -70,15 +80,22 @@ func runEach(j *job, cfg member.Config) error {
 	}))
 }
 
-func consumeBatches(j *job) error {
-	m, err := member.New(memberConfig(j))
+func runBatches(j *job, cfg member.Config) error {
+	m, err := member.New(cfg)
 	if err != nil {
 		return err
 	}
-	return m.RunUntil(context.Background(), func(_ context.Context, records []*kgo.Record) error {
+	return m.RunUntil(context.Background(), func(ctx context.Context, records []*kgo.Record) error {
 		if last := records[len(records)-1]; last.Topic == j.live {
 			j.handleLive(last.Partition, last.Timestamp)
 			return nil
+		}
+		if j.forwards() {
+			outputs := make([]*kgo.Record, len(records))
+			for i, r := range records {
+				outputs[i] = &kgo.Record{Topic: j.output, Key: r.Key, Value: r.Value[:outputBytes]}
+			}
+			return m.Produce(ctx, outputs...)
 		}
 		j.handle(len(records))
 		return nil
