@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -28,7 +29,7 @@ type service struct {
 	roundTrip time.Duration
 	zooKeeper *kafkatest.ZooKeeper
 	client    *kgo.Client
-	shared    *inspect.Inspector // nil if each call has its own Inspector
+	reused    []*inspect.Inspector // empty if each call has its own Inspector
 }
 
 // inRandomService runs test with a service that has made no call yet.
@@ -55,23 +56,39 @@ func (s *service) between(least, most time.Duration) time.Duration {
 	return time.Duration(float64(least) * factor)
 }
 
+// reuse makes the calls share that many Inspectors. With 0, each has its own.
+func (s *service) reuse(inspectors int) {
+	for range inspectors {
+		s.reused = append(s.reused, inspect.New(s.client))
+	}
+}
+
 func (s *service) inspector() *inspect.Inspector {
-	if s.shared != nil {
-		return s.shared
+	if len(s.reused) > 0 {
+		return s.reused[s.random.IntN(len(s.reused))]
 	}
 	return inspect.New(s.client)
+}
+
+// stopZooKeeperSoon begins an outage before the first call, or among the calls. It returns the outage's end.
+func (s *service) stopZooKeeperSoon(outage time.Duration) time.Time {
+	delay := s.between(time.Millisecond, 10*time.Second)
+	start := time.AfterFunc(delay, func() { s.zooKeeper.StopFor(outage) })
+	s.t.Cleanup(func() { start.Stop() })
+	return time.Now().Add(delay + outage)
 }
 
 // serve starts up to 40 overlapping calls within the given time, and waits for them.
 func (s *service) serve(within time.Duration) {
 	end := time.Now().Add(within)
-	timeout := s.between(300*time.Millisecond, 30*time.Second)
+	longestTimeout := s.between(300*time.Millisecond, 30*time.Second)
 	patience := s.between(200*time.Millisecond, 5*time.Minute)
 	interval := s.between(100*time.Millisecond, 20*time.Second)
 	var calls sync.WaitGroup
 	defer calls.Wait()
 	for range 40 {
 		call := s.drawCall()
+		timeout := s.between(max(longestTimeout/10, 300*time.Millisecond), longestTimeout)
 		cancelAfter := s.between(patience/10, patience)
 		calls.Go(func() { s.wantReturnOnTime(call, timeout, cancelAfter) })
 		pause := s.between(interval/10, interval)
@@ -107,18 +124,26 @@ func (s *service) wantReturnOnTime(call func(context.Context), timeout, cancelAf
 	}
 }
 
-// wantConfigs requires current configs from the next call.
+// awaitResponses lets the brokers serve the requests that are waiting: at most one for each Inspector.
+func (s *service) awaitResponses() {
+	waiting := cmp.Or(len(s.reused), s.zooKeeper.Counts().Requests[kmsg.DescribeConfigs])
+	time.Sleep(time.Duration(waiting)*s.zooKeeper.AccessTime + s.roundTrip)
+}
+
+// wantConfigs requires current configs from the next call of each reused Inspector, and of a new one.
 func (s *service) wantConfigs() {
 	s.t.Helper()
-	ctx, cancel := context.WithTimeout(s.t.Context(), 30*time.Second)
-	defer cancel()
-	answer, err := s.inspector().Partitions(ctx, "orders")
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	blamesZooKeeper := strings.Contains(fmt.Sprint(answer.Warnings), "ZooKeeper")
-	if answer.Data[0].MinISR == nil || blamesZooKeeper {
-		s.t.Errorf("got %v, want current configs", answer.Warnings)
+	for _, in := range append(s.reused, inspect.New(s.client)) {
+		ctx, cancel := context.WithTimeout(s.t.Context(), 30*time.Second)
+		answer, err := in.Partitions(ctx, "orders")
+		cancel()
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		blamesZooKeeper := strings.Contains(fmt.Sprint(answer.Warnings), "ZooKeeper")
+		if answer.Data[0].MinISR == nil || blamesZooKeeper {
+			s.t.Errorf("got %v, want current configs", answer.Warnings)
+		}
 	}
 }
 
@@ -127,8 +152,8 @@ func TestZooKeeperCallersOfOneInspectorBlockOneThread(t *testing.T) {
 	reached := 0
 	for r := range randomtest.Cases(t, cases) {
 		inRandomService(t, r, func(t *testing.T, s *service) {
-			s.shared = inspect.New(s.client)
-			s.zooKeeper.StopFor(time.Hour)
+			s.reuse(1)
+			s.stopZooKeeperSoon(time.Hour)
 			s.serve(9 * time.Minute)
 			time.Sleep(10 * time.Second)
 			got := s.zooKeeper.Blocked()
@@ -146,7 +171,7 @@ func TestZooKeeperCallersWithAnInspectorEachBlockOneThreadPerBroker(t *testing.T
 	reached := 0
 	for r := range randomtest.Cases(t, cases) {
 		inRandomService(t, r, func(t *testing.T, s *service) {
-			s.zooKeeper.StopFor(time.Hour)
+			s.stopZooKeeperSoon(time.Hour)
 			s.serve(9 * time.Minute)
 			time.Sleep(10 * time.Second)
 			got := s.zooKeeper.Blocked()
@@ -162,8 +187,13 @@ func TestZooKeeperCallersWithAnInspectorEachBlockOneThreadPerBroker(t *testing.T
 func TestZooKeeperCallersLeaveAHealthyClusterReadable(t *testing.T) {
 	for r := range randomtest.Cases(t, randomtest.Size(20, 100)) {
 		inRandomService(t, r, func(_ *testing.T, s *service) {
-			s.shared = inspect.New(s.client)
+			s.reuse(r.IntN(3))
+			busy := s.between(100*time.Millisecond, time.Minute)
+			end := time.Now().Add(busy)
+			s.zooKeeper.Controller.Hold(busy)
 			s.serve(time.Hour)
+			time.Sleep(time.Until(end))
+			s.awaitResponses()
 			s.wantConfigs()
 		})
 	}
@@ -172,21 +202,11 @@ func TestZooKeeperCallersLeaveAHealthyClusterReadable(t *testing.T) {
 func TestZooKeeperCallersGetConfigsRightAfterAnOutage(t *testing.T) {
 	for r := range randomtest.Cases(t, randomtest.Size(20, 100)) {
 		inRandomService(t, r, func(_ *testing.T, s *service) {
-			if r.IntN(2) == 0 {
-				s.shared = inspect.New(s.client)
-			}
-			outage := s.between(5*time.Second, 9*time.Minute)
-			end := time.Now().Add(outage)
-			s.zooKeeper.StopFor(outage)
-			s.serve(outage)
+			s.reuse(r.IntN(3))
+			end := s.stopZooKeeperSoon(s.between(5*time.Second, 9*time.Minute))
+			s.serve(time.Until(end))
 			time.Sleep(time.Until(end))
-
-			// The brokers first serve the requests that have waited: one for each Inspector.
-			waiting := 1
-			if s.shared == nil {
-				waiting = s.zooKeeper.Counts().Requests[kmsg.DescribeConfigs]
-			}
-			time.Sleep(time.Duration(waiting)*s.zooKeeper.AccessTime + s.roundTrip)
+			s.awaitResponses()
 			s.wantConfigs()
 		})
 	}

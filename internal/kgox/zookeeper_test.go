@@ -123,6 +123,23 @@ func TestZooKeeperGuardStartsItsTimerOnlyIfAnOverdueRequestIsLost(t *testing.T) 
 	}
 }
 
+// This also checks the text of kgo's error, on which diedInQueue relies.
+func TestKgoFailsAQueuedRequestWithoutStartingTheGuardsTimer(t *testing.T) {
+	withGuardedBroker(t, func(t *testing.T, b *guardedBroker) {
+		b.Controller.Hold(time.Minute)
+		go func() {
+			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second) // which closes the connection
+			defer cancel()
+			_, _ = b.client.SeedBrokers()[0].Request(ctx, kmsg.NewPtrListPartitionReassignmentsRequest())
+		}()
+		time.Sleep(time.Second)
+		_, _ = b.send(t.Context(), 10*time.Second)
+		b.wantBackoff("behind the other request", true)
+		time.Sleep(10 * time.Second)
+		b.wantBackoff("after its cancellation", false)
+	})
+}
+
 func TestZooKeeperGuardRecoversFromADeadConnection(t *testing.T) {
 	withGuardedBroker(t, func(t *testing.T, b *guardedBroker) {
 		var once sync.Once

@@ -172,7 +172,7 @@ func One[R kmsg.Response](ctx context.Context, cluster *Cluster, node int32, req
 		if !isBrokerSpecific(err) || ctx.Err() != nil {
 			break
 		}
-		resp, err = exchange.Await(ctx, func() (kmsg.Response, error) { return broker.RetriableRequest(ctx, req) })
+		resp, err = exchange.Await(ctx, func() (kmsg.Response, error) { return cluster.send(ctx, retrying{broker}, req) })
 		if isConnectionError(err) {
 			break // RetriableRequest has already retried
 		}
@@ -182,6 +182,14 @@ func One[R kmsg.Response](ctx context.Context, cluster *Cluster, node int32, req
 		err = problem.BrokerError{Node: node, Err: err}
 	}
 	return r, err
+}
+
+// retrying is a broker whose requests the client retries.
+type retrying struct{ broker *kgo.Broker }
+
+// Request implements [kmsg.Requestor].
+func (r retrying) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	return r.broker.RetriableRequest(ctx, req)
 }
 
 // As asserts that resp has type R, and returns an error if it does not.

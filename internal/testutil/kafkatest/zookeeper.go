@@ -1,6 +1,7 @@
 package kafkatest
 
 import (
+	"context"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -26,7 +27,9 @@ type ZooKeeper struct {
 	*greynet.Link
 	// AccessTime is how long a request that needs ZooKeeper takes while ZooKeeper is up.
 	AccessTime time.Duration
-	// StopsController makes ListPartitionReassignments wait during an outage too, without blocking a thread.
+	// Controller delays ListPartitionReassignments, which waits without blocking a thread.
+	Controller greynet.Gate
+	// StopsController makes an outage hold Controller too.
 	StopsController bool
 
 	gate    greynet.Gate
@@ -37,22 +40,24 @@ type ZooKeeper struct {
 func (c *Cluster) NewZooKeeper(t testing.TB, keys ...kmsg.Key) *ZooKeeper {
 	z := &ZooKeeper{Link: c.NewLink(t)}
 	z.OnRequest(func(conn *greynet.Conn, key kmsg.Key) {
-		needsZooKeeper := slices.Contains(keys, key) && !isForBrokerConfigs(conn.Request())
-		needsController := z.StopsController && key == kmsg.ListPartitionReassignments
-		if !needsZooKeeper && !needsController {
-			return
-		}
-		if needsZooKeeper && z.gate.Holds() {
-			z.blocked.Add(1)
-		}
 		idle := time.AfterFunc(idleLimit, conn.Break)
 		defer idle.Stop()
-		z.gate.Wait(t.Context().Done())
-		if needsZooKeeper && z.AccessTime > 0 {
-			xtime.Sleep(t.Context(), z.AccessTime)
+		switch {
+		case slices.Contains(keys, key) && !isForBrokerConfigs(conn.Request()):
+			z.access(t.Context())
+		case key == kmsg.ListPartitionReassignments:
+			z.Controller.Wait(t.Context().Done())
 		}
 	})
 	return z
+}
+
+func (z *ZooKeeper) access(ctx context.Context) {
+	if z.gate.Holds() {
+		z.blocked.Add(1)
+		z.gate.Wait(ctx.Done())
+	}
+	xtime.Sleep(ctx, z.AccessTime)
 }
 
 // isForBrokerConfigs reports whether req reads a broker's own configs, which the broker has in memory.
@@ -64,7 +69,12 @@ func isForBrokerConfigs(req kmsg.Request) bool {
 }
 
 // StopFor begins an outage.
-func (z *ZooKeeper) StopFor(d time.Duration) { z.gate.Hold(d) }
+func (z *ZooKeeper) StopFor(d time.Duration) {
+	z.gate.Hold(d)
+	if z.StopsController {
+		z.Controller.Hold(d)
+	}
+}
 
 // Blocked returns how many requests have had to wait. Each would have blocked a request thread.
 func (z *ZooKeeper) Blocked() int { return int(z.blocked.Load()) }
