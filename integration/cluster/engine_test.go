@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/moby/moby/client"
@@ -32,9 +33,9 @@ func TestIsLocal(t *testing.T) {
 	}
 }
 
-// scriptedCluster returns a cluster whose engine is handler. Node 1 has the given state. The other
+// scriptedCluster returns a cluster whose engine is handler. Node 1 is running. The other
 // nodes are stopped, so that a recovery does not wait for readiness.
-func scriptedCluster(t *testing.T, state nodeState, handler http.HandlerFunc) *Cluster {
+func scriptedCluster(t *testing.T, handler http.HandlerFunc) *Cluster {
 	t.Helper()
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
@@ -45,14 +46,14 @@ func scriptedCluster(t *testing.T, state nodeState, handler http.HandlerFunc) *C
 	t.Cleanup(func() { docker.Close() })
 	return &Cluster{
 		engine: &engine{DockerClient: &testcontainers.DockerClient{Client: docker}},
-		nodes:  map[int32]*node{1: {id: 1, container: "c", state: state}, 2: {id: 2, state: stopped}},
+		nodes:  map[int32]*node{1: {id: 1, container: "c"}, 2: {id: 2, state: stopped}},
 	}
 }
 
 // A killed node counts as stopped, even if the wait for its exit is canceled.
 func TestKillWithoutTheWait(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
-	c := scriptedCluster(t, running, func(w http.ResponseWriter, r *http.Request) {
+	c := scriptedCluster(t, func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case strings.HasSuffix(r.URL.Path, "/kill"):
 			w.WriteHeader(http.StatusNoContent)
@@ -78,7 +79,7 @@ func TestRestartWaitsUntilZooKeeperReleasesTheID(t *testing.T) {
 	)
 	for name, dumps := range map[string][]string{
 		"KRaft":       nil,
-		"stopped":     {released},
+		"expired":     {released},
 		"killed":      {registered, registered, released},
 		"chroot":      {inChroot, released},
 		"not serving": {"", "This ZooKeeper instance is not currently serving requests\n", released},
@@ -89,19 +90,57 @@ func TestRestartWaitsUntilZooKeeperReleasesTheID(t *testing.T) {
 				unread <- dump
 			}
 			close(unread)
-			c := scriptedCluster(t, stopped, func(_ http.ResponseWriter, r *http.Request) {
-				if strings.HasSuffix(r.URL.Path, "/start") && len(unread) > 0 {
+			c, starts := killedCluster(t, func() {
+				if len(unread) > 0 {
 					t.Errorf("got a start before the last %d dumps, want it after them", len(unread))
 				}
 			})
 			if dumps != nil {
 				c.zookeeper.plain = serveDumps(t, unread)
 			}
-			if err := c.Restart(t.Context(), 1); err != nil {
-				t.Fatal(err)
+			if err := c.Restart(t.Context(), 1); err != nil || starts.Load() != 1 {
+				t.Errorf("got %v and %d starts, want one start", err, starts.Load())
 			}
 		})
 	}
+}
+
+func TestRestartNeedsZooKeeperOnlyForAKilledBrokerThatUsesIt(t *testing.T) {
+	for name, change := range map[string]func(*node){
+		"stopped gracefully": func(n *node) { n.wasKilled = false },
+		"migrated to KRaft":  func(n *node) { n.properties = map[string]string{"process.roles": "broker"} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, starts := killedCluster(t, func() {})
+			change(c.nodes[1])
+			dumps := make(chan string, 1)
+			dumps <- "ephemeral nodes dump:\n"
+			close(dumps)
+			c.zookeeper.plain = serveDumps(t, dumps)
+			if err := c.Restart(t.Context(), 1); err != nil || starts.Load() != 1 || len(dumps) == 0 {
+				t.Errorf("got %v, %d starts and %d unread dumps, want one start without a dump", err, starts.Load(), len(dumps))
+			}
+		})
+	}
+}
+
+// killedCluster returns a scripted cluster whose node 1 was killed, and the number of its starts.
+func killedCluster(t *testing.T, onStart func()) (*Cluster, *atomic.Int32) {
+	t.Helper()
+	var starts atomic.Int32
+	c := scriptedCluster(t, func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case strings.HasSuffix(r.URL.Path, "/wait"):
+			io.WriteString(w, "{}")
+		case strings.HasSuffix(r.URL.Path, "/start"):
+			starts.Add(1)
+			onStart()
+		}
+	})
+	if err := c.Kill(t.Context(), 1); err != nil {
+		t.Fatal(err)
+	}
+	return c, &starts
 }
 
 // serveDumps returns the address of a ZooKeeper that responds to each command with the next dump.

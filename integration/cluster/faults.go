@@ -23,6 +23,7 @@ func (c *Cluster) Kill(ctx context.Context, id int32) error {
 	if err != nil {
 		return err
 	}
+	c.setKilled(id, true)
 	wait := c.engine.ContainerWait(ctx, target.container, client.ContainerWaitOptions{})
 	select {
 	case <-wait.Result:
@@ -47,9 +48,10 @@ func (c *Cluster) Stop(ctx context.Context, id int32) error {
 // first waits until the session of a killed node has expired.
 func (c *Cluster) Restart(ctx context.Context, id int32) error {
 	err := c.change(id, "restart", running, func(n node) error {
-		if err := c.waitUnregistered(ctx, id); err != nil {
+		if err := c.waitUnregistered(ctx, n); err != nil {
 			return err
 		}
+		c.setKilled(id, false)
 		_, err := c.engine.ContainerStart(ctx, n.container, client.ContainerStartOptions{})
 		return err
 	})
@@ -121,6 +123,12 @@ func (c *Cluster) change(id int32, verb string, to nodeState, do func(node) erro
 	}
 	c.setState(id, to)
 	return nil
+}
+
+func (c *Cluster) setKilled(id int32, wasKilled bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.nodes[id].wasKilled = wasKilled
 }
 
 // waitRecovered waits until the cluster is ready after a recovery, if it has a quorum.

@@ -38,6 +38,8 @@ type node struct {
 	listeners map[string]string
 	ip        netip.Addr
 	state     nodeState
+	// wasKilled means that the node's last stop did not end its ZooKeeper session, if it had one.
+	wasKilled bool
 	// properties are those of the last start, or nil for a node of an earlier run.
 	properties map[string]string
 	// controllerOnly nodes are not brokers, and clients cannot reach them.

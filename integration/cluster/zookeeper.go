@@ -152,15 +152,16 @@ func (e *engine) tryZooKeeper(ctx context.Context, spec nodeSpec, bindings docke
 	return err
 }
 
-// waitUnregistered waits until no ZooKeeper session holds the broker's ID. A broker that starts
-// earlier exits with a NodeExistsException. With KRaft, it returns at once.
-func (c *Cluster) waitUnregistered(ctx context.Context, id int32) error {
-	if c.ZooKeeper() == "" {
+// waitUnregistered waits until no ZooKeeper session holds a killed broker's ID. A broker that starts
+// earlier exits with a NodeExistsException. For any other node, it returns at once.
+func (c *Cluster) waitUnregistered(ctx context.Context, n node) error {
+	runsKRaft := c.ZooKeeper() == "" || n.properties["process.roles"] != ""
+	if runsKRaft || !n.wasKilled {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
-	registration := fmt.Sprintf("/brokers/ids/%d\n", id) // possibly below a chroot
+	registration := fmt.Sprintf("/brokers/ids/%d\n", n.id) // possibly below a chroot
 	return poll(ctx, "wait for its ZooKeeper session to end", func(ctx context.Context) error {
 		znodes, err := ephemeralZnodes(ctx, c.ZooKeeper())
 		if err != nil {
