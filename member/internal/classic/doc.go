@@ -15,6 +15,7 @@
 //   - Evictions and protocol conversions that kgo does not report are detected.
 //
 // One mutex guards the Group, apart from the state of a JoinGroup. It is never held during a
-// request, an event or a callback.
+// request, an event or a callback. A second lock guards that state, and does span them. Only
+// kgo's calls of the balancer take it, so a callback cannot wait for it.
 // Each term has goroutines for its lease and for Lead; Stop waits for them.
 package classic

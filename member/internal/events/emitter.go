@@ -62,7 +62,7 @@ func (em *Emitter) Attach(s kgox.Settings, identity func() (member string, gener
 	em.settings, em.identity = s, identity
 }
 
-// Emit applies e to the state, logs it and calls OnEvent. The caller must not hold a lock.
+// Emit applies e to the state, logs it and calls OnEvent. The caller must not hold a lock that OnEvent may need.
 func (em *Emitter) Emit(e Event) {
 	em.delivering.Lock()
 	defer em.delivering.Unlock()
