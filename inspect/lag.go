@@ -96,10 +96,10 @@ type PartitionLag struct {
 	// and Spring Kafka write.
 	//
 	// Without READ on the topic, Age is estimated with ListOffsets requests. The estimate is
-	// accurate to one second if records were written in timestamp order. There is no estimate if
-	// the lag is a single offset, because that offset may be a transaction marker. For a retry
-	// topic, the estimate takes the retry delay from the topic's name, such as 10 s from
-	// "orders-retry-10000".
+	// accurate to one second if records were written in timestamp order. There is no estimate with
+	// [Rate], or if the lag is a single offset, because that offset may be a transaction marker.
+	// For a retry topic, the estimate takes the retry delay from the topic's name, such as 10 s
+	// from "orders-retry-10000".
 	Age *watch.Millis `json:"ageMs"`
 	// DueIn is the time until the oldest unprocessed record of a retry topic is due. Nil unless
 	// such a record is waiting.

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -129,6 +130,21 @@ func TestExplainReportsOffsetsPastTheEnd(t *testing.T) {
 		got := answer.Data.Verdicts
 		if err != nil || answer.Err() != nil || got[0].Cause != explain.OffsetsOutOfRange || !strings.Contains(fmt.Sprint(got), "900 in orders-0") {
 			t.Errorf("got %v and %+v, want no error, and %s with the offset", err, answer, explain.OffsetsOutOfRange)
+		}
+	})
+}
+
+func TestExplainOmitsADeniedAgeUnderARateLimit(t *testing.T) {
+	t.Parallel()
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newFake(t, kfake.SeedTopics(1, "orders"), kfake.SeedTopics(50, offsetsTopic))
+		fill(t, fake, "orders", 0, 5)
+		commit(t, fake, "workers", "orders", 1)
+		describeSubscriber(fake, []string{"orders"}, 0)
+		fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: "orders", Err: kerr.TopicAuthorizationFailed, Count: -1})
+		answer := explained(t, inspect.New(newClient(t, fake), inspect.Rate(100)), "workers", 0)
+		if got := fmt.Sprint(answer.Data.Unknown, answer.Warnings, answer.Errors); strings.Contains(got, "not authorized") {
+			t.Errorf("got %s, want no denial", got)
 		}
 	})
 }
