@@ -8,6 +8,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
+	"github.com/groupkit/groupkit/inspect/offsetslog"
 	"github.com/groupkit/groupkit/inspect/problem"
 )
 
@@ -42,10 +43,10 @@ func (in *Inspector) keepConsumers(ctx context.Context, details GroupDetails, gr
 			continue
 		}
 		delete(groups, name)
-		if hasUnknownAssignments(group) || details.WholeTopics && hasPendingPattern(group) {
+		if why := whyUndetermined(group, details.WholeTopics); why != "" {
 			problems = append(problems, Problem{
 				Code: CodeRebalancing, Target: name,
-				Message: fmt.Sprintf("cannot determine whether the group %q consumes the topic %q: its coordinator reports no assignments during a rebalance; try again after the rebalance", name, topic),
+				Message: fmt.Sprintf("cannot determine whether the group %q consumes the topic %q: %s", name, topic, why),
 			})
 		}
 	}
@@ -66,6 +67,17 @@ func topicAliases(topic string, found rpc.LeaderLookup) []string {
 	return []string{topic}
 }
 
+// whyUndetermined returns the reason that a group may consume a topic that its description omits, or "".
+func whyUndetermined(group *Group, wholeTopics bool) string {
+	switch {
+	case hasUnknownAssignments(group), wholeTopics && hasPendingTopics(group):
+		return "its coordinator reports no assignments during a rebalance; try again after the rebalance"
+	case wholeTopics && hasUnresolvedPattern(group):
+		return "it subscribes by pattern, and has no assigned partitions; try again once it has some"
+	}
+	return ""
+}
+
 // hasUnknownAssignments reports whether a member may own partitions that the coordinator did not report.
 // Groups of other protocols, such as Connect's, own none.
 func hasUnknownAssignments(group *Group) bool {
@@ -74,12 +86,26 @@ func hasUnknownAssignments(group *Group) bool {
 	return protocolType == wire.TypeConsumer && slices.ContainsFunc(group.Members, isUnknown)
 }
 
-// hasPendingPattern reports whether a member subscribes by pattern, and the coordinator has yet to assign the
-// matching topics.
-func hasPendingPattern(group *Group) bool {
-	usesPattern := func(m Member) bool { return m.Topics == nil }
-	return wire.OrEmpty(group.State) == "Assigning" && slices.ContainsFunc(group.Members, usesPattern)
+// hasPendingTopics reports whether a member's topics are unknown until a rebalance has computed the assignment.
+// Consumers can use any protocol type, so only the types that are known to have no topics are ruled out.
+func hasPendingTopics(group *Group) bool {
+	protocolType := wire.OrEmpty(group.ProtocolType)
+	if protocolType == offsetslog.ProtocolConnect || offsetslog.IsElection(protocolType) {
+		return false
+	}
+	isPending := slices.Contains([]string{"PreparingRebalance", "CompletingRebalance", "Assigning"}, wire.OrEmpty(group.State))
+	return isPending && slices.ContainsFunc(group.Members, hidesTopics)
 }
+
+// hasUnresolvedPattern reports whether a KIP-848 group subscribes by pattern, and has no assignment. The coordinator
+// resolves patterns asynchronously, and the group is stable meanwhile.
+func hasUnresolvedPattern(group *Group) bool {
+	usesPattern := wire.OrEmpty(group.Type) == wire.TypeConsumer && slices.ContainsFunc(group.Members, hidesTopics)
+	hasAssignment := func(m Member) bool { return len(m.Assigned)+len(m.Target) > 0 }
+	return usesPattern && !slices.ContainsFunc(group.Members, hasAssignment)
+}
+
+func hidesTopics(m Member) bool { return m.Topics == nil }
 
 // isAssigned reports whether a member's current or target assignment includes the topic.
 func isAssigned(m Member, names ...string) bool {

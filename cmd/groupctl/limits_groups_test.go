@@ -86,12 +86,15 @@ func drawGroup(r *rand.Rand) *drawnGroup {
 		moment = oneOf(r, firstRebalance, stableGroup, stoppedGroup)
 	}
 	commitsAreAtEnd, othersHaveRecords := !oneIn(r, 3), !oneIn(r, 3)
+	isUnresolved := g.Protocol == kip848Pattern && moment == stableGroup && oneIn(r, 3) // Kafka resolves patterns asynchronously
 	for i := range 1 + r.IntN(3) {
 		topic := drawnTopic{Name: fmt.Sprint("topic-", i), Former: i > 0 && oneIn(r, 5)}
 		topic.Access = oneOf(r, mayRead, mayRead, mayRead, mayRead, mayRead, mayDescribe, mayDescribe, noAccess)
 		isMissing := oneIn(r, 10)
 		if !isMissing {
 			topic.Partitions = g.drawPartitions(r, commitsAreAtEnd, othersHaveRecords)
+		}
+		if !isUnresolved {
 			g.drawAssignment(r, topic, moment)
 		}
 		g.Topics = append(g.Topics, topic)
@@ -134,13 +137,14 @@ func (g *drawnGroup) drawAssignment(r *rand.Rand, topic drawnTopic, moment drawn
 		return
 	}
 	isNewTopic := !topic.hasCommit() && oneIn(r, 2)
+	isUnnoticedTopic := oneIn(r, 5) // it was created after the rebalance, or a pattern has yet to match it
 	for i := range topic.Partitions {
 		p := &topic.Partitions[i]
 		switch moment {
 		case stableGroup:
 			isLast := i > 0 && i == len(topic.Partitions)-1
 			isUnnoticed := isLast && p.Committed == noCommit && oneIn(r, 2) // it was added after the rebalance
-			p.Assigned = !isUnnoticed
+			p.Assigned = !isUnnoticedTopic && !isUnnoticed
 		case laterRebalance:
 			p.Assigned = !isNewTopic && oneIn(r, 2)
 		}
@@ -173,6 +177,20 @@ func (g *drawnGroup) usesKIP848() bool {
 
 func (g *drawnGroup) isListed() bool { return g.Reported != "" && (!g.Denied || g.MayListAll) }
 
+func (g *drawnGroup) isStableWithPattern() bool {
+	return g.Reported == "Stable" && g.Protocol == kip848Pattern
+}
+
+// looksUnsubscribed reports whether a topic is absent from a stable group's assignment, which is all that brokers show
+// of a pattern.
+func (g *drawnGroup) looksUnsubscribed(topic drawnTopic) bool {
+	return g.isStableWithPattern() && g.hasAssignment() && !topic.isAssigned()
+}
+
+func (g *drawnGroup) hasAssignment() bool {
+	return slices.ContainsFunc(g.Topics, drawnTopic.isAssigned)
+}
+
 // isTarget reports whether the coordinator's target assignment for a KIP-848 group has a partition.
 func (g *drawnGroup) isTarget(topic drawnTopic, p drawnPartition) bool {
 	return p.Assigned || g.Reported == "Reconciling" && !topic.Former
@@ -192,6 +210,10 @@ func (g *drawnGroup) revealsDeniedTopic() bool {
 
 func (t drawnTopic) hasCommit() bool {
 	return slices.ContainsFunc(t.Partitions, func(p drawnPartition) bool { return p.Committed != noCommit })
+}
+
+func (t drawnTopic) isAssigned() bool {
+	return slices.ContainsFunc(t.Partitions, func(p drawnPartition) bool { return p.Assigned })
 }
 
 func (t drawnTopic) showsCommit() bool { return t.Access != noAccess && t.hasCommit() }

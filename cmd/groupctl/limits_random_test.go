@@ -76,8 +76,10 @@ func TestLimitsOnGeneratedGroups(t *testing.T) {
 					corrected++
 				}
 				plain.wantCode(want)
-				if plain.code != exit.OK {
-					strict.wantCode(plain.code) // --strict only turns 0 into 5
+				if plain.code == exit.OK {
+					strict.check(strict.code == exit.OK || strict.code == exit.Partial, "0 or 5, because the check passes without --strict")
+				} else {
+					strict.wantCode(plain.code)
 				}
 			}
 			checkListOfTopic(t, fake, g, checks[0].lag)
@@ -91,14 +93,17 @@ func TestLimitsOnGeneratedGroups(t *testing.T) {
 	randomtest.Showed(t, "a group without known partitions", corrected, 5)
 }
 
-// checkListOfTopic checks that --topic does not drop a running group that has too much lag in that topic.
+// checkListOfTopic checks that --topic does not drop a group that has too much lag in that topic, unless the
+// group looks unrelated to the topic.
 func checkListOfTopic(t *testing.T, fake cluster, g *drawnGroup, limit *int64) {
 	t.Helper()
 	check := lagCheck{isList: true, lag: limit}
 	topic := g.Topics[0]
 	ofTopic := *g
 	ofTopic.Topics = []drawnTopic{topic}
-	if g.hasMembers() && ofTopic.mustFailStrictly(check) {
+	isEmptyWithoutCommit := !g.hasMembers() && !topic.hasCommit()
+	looksUnrelated := isEmptyWithoutCommit || g.looksUnsubscribed(topic)
+	if !looksUnrelated && ofTopic.mustFailStrictly(check) {
 		result := fake.run(t, check.args("--strict", "--topic", topic.Name)...)
 		result.check(result.code != exit.OK, "a failure, because the true lag exceeds the limit")
 	}
@@ -114,7 +119,7 @@ func (g *drawnGroup) mustFailStrictly(check lagCheck) bool {
 	var lag int64
 	var age time.Duration
 	for _, topic := range g.Topics {
-		hasNoTrace := showsOnlyCommits && !topic.showsCommit()
+		hasNoTrace := showsOnlyCommits && !topic.showsCommit() || g.looksUnsubscribed(topic)
 		if topic.Former || hasNoTrace {
 			continue
 		}
@@ -129,11 +134,13 @@ func (g *drawnGroup) mustFailStrictly(check lagCheck) bool {
 }
 
 // isVisiblyCaughtUp reports whether a stable or stopped group has committed all records of its topics, which exist
-// and may be described. A stopped group needs a commit, or else nothing names its topics.
+// and may be described. A stopped group needs a commit, and a pattern needs an assignment, or else nothing names
+// the topics.
 func (g *drawnGroup) isVisiblyCaughtUp() bool {
 	isStable := g.Reported == "Stable"
 	isStopped := g.Reported == "Empty" && slices.ContainsFunc(g.Topics, drawnTopic.hasCommit)
-	if g.Denied || !isStable && !isStopped {
+	isUnresolved := g.isStableWithPattern() && !g.hasAssignment()
+	if g.Denied || isUnresolved || !isStable && !isStopped {
 		return false
 	}
 	for _, topic := range g.Topics {
@@ -209,7 +216,7 @@ func (g *drawnGroup) codeOfKnownPartitions(check lagCheck) int {
 		}
 		lag += p.waiting()
 		switch {
-		case p.topic.Former && ignoresFormerAge:
+		case ignoresFormerAge && (p.topic.Former || g.looksUnsubscribed(p.topic)):
 		case p.topic.Access == mayDescribe && p.waiting() == 1: // it could be a transaction marker
 			isAgeKnown = false
 		default:

@@ -30,6 +30,7 @@ func gapIn(g inspect.Group) string {
 	for _, p := range g.Lag.Partitions {
 		isAccountedFor[p.Topic] = true
 	}
+	hasAssignment := slices.ContainsFunc(g.Members, func(m inspect.Member) bool { return len(m.Assigned) > 0 })
 	for _, m := range g.Members {
 		switch {
 		case m.Topics != nil:
@@ -37,6 +38,8 @@ func gapIn(g inspect.Group) string {
 			return "brokers do not report its topics until its rebalance ends"
 		case m.Assigned == nil: // with a pattern, the assignment names the topics
 			return fmt.Sprintf("the subscription of its member %q could not be read", m.ID)
+		case !hasAssignment: // the group is stable while the coordinator resolves its pattern
+			return "brokers do not report its topics until it is assigned partitions"
 		}
 		for _, topic := range m.Topics {
 			if !isAccountedFor[topic] {

@@ -10,6 +10,7 @@ import (
 
 func TestLimitsSayWhyPartitionsMayBeMissing(t *testing.T) {
 	const noPartitions, rebalance = "neither assigned partitions nor committed offsets", "until its rebalance ends"
+	const unassigned = "until it is assigned partitions"
 	group := func(groupType, protocolType, state string, hasCommit bool, members ...inspect.Member) inspect.Group {
 		g := inspect.Group{Type: &groupType, ProtocolType: &protocolType, State: &state, Members: members, Lag: &inspect.GroupLag{}}
 		if hasCommit {
@@ -19,6 +20,7 @@ func TestLimitsSayWhyPartitionsMayBeMissing(t *testing.T) {
 	}
 	opaque := inspect.Member{ID: "m"}
 	byPattern := inspect.Member{Assigned: []inspect.TopicPartitions{}}
+	ownerByPattern := inspect.Member{Assigned: []inspect.TopicPartitions{{Topic: "orders", Partitions: []int32{0}}}}
 	of := func(topics ...string) inspect.Member { return inspect.Member{Topics: topics} }
 	for name, test := range map[string]struct {
 		group         inspect.Group
@@ -31,9 +33,10 @@ func TestLimitsSayWhyPartitionsMayBeMissing(t *testing.T) {
 		"missing topic":           {group("classic", "consumer", "Stable", true, of("orders", "typo")), "", `its topic "typo"`},
 		"unreadable member":       {group("classic", "consumer", "Stable", true, opaque), "", `its member "m"`},
 		"reconciling":             {group("consumer", "consumer", "Reconciling", true, of("orders")), "", ""},
-		"pattern":                 {group("consumer", "consumer", "Stable", true, byPattern), "", ""},
+		"pattern":                 {group("consumer", "consumer", "Stable", true, byPattern, ownerByPattern), "", ""},
+		"pattern, unresolved":     {group("consumer", "consumer", "Stable", true, byPattern), "", unassigned},
 		"pattern, assigning":      {group("consumer", "consumer", "Assigning", true, byPattern), "", rebalance},
-		"pattern without a match": {group("consumer", "consumer", "Stable", false, byPattern), "", noPartitions},
+		"pattern without a match": {group("consumer", "consumer", "Stable", false, byPattern), "", unassigned},
 		"empty share group":       {group("share", "share", "Empty", false), "", noPartitions},
 		"streams without input":   {group("streams", "streams", "NotReady", false, of("typo")), "", `its topic "typo"`},
 		"Connect workers":         {group("classic", offsetslog.ProtocolConnect, "PreparingRebalance", false, opaque), "", ""},
