@@ -35,7 +35,8 @@ func (in *Inspector) keepConsumers(ctx context.Context, details GroupDetails, gr
 		problems = append(problems, problem.From(found.Err, topic, fmt.Sprintf("find the topic %q", topic), fmt.Sprintf("DESCRIBE on the topic %q", topic)))
 	}
 	consumes := func(m Member) bool {
-		return isAssigned(m, aliases...) || details.WholeTopics && slices.Contains(m.Topics, topic)
+		countsAsSubscriber := details.WholeTopics && slices.Contains(m.Topics, topic)
+		return countsAsSubscriber || isAssigned(m, aliases...)
 	}
 	for _, name := range wire.SortedKeys(groups) {
 		group := groups[name]

@@ -17,8 +17,9 @@ func (l *limits) whyIncomplete(g inspect.Group) string {
 		return "" // each limit reports that
 	}
 	isUnseen := isConsumerGroup(g) && !isStable(g) && len(g.Lag.Partitions) == 0
-	mustBeComplete := l.strict && mayConsume(g) || !l.allGroups && isUnseen
-	if !mustBeComplete {
+	failsByDefault := isUnseen && !l.allGroups
+	isCheckedStrictly := l.strict && mayConsume(g)
+	if !failsByDefault && !isCheckedStrictly {
 		return ""
 	}
 	return gapIn(g)
