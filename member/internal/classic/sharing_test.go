@@ -126,22 +126,6 @@ func TestSharingReplacesTheAdviceAboutTheAssignor(t *testing.T) {
 	})
 }
 
-func TestSharingWithAnAdminClientForgetsAFormerTopic(t *testing.T) {
-	inProcess(t, func(t *testing.T, p *process) {
-		p.start()
-		p.newClient(kgo.ConsumerGroup("g"))
-		p.kgo.PauseFetchTopics("u")
-		p.balancing.Lock()
-		p.noteTopics([]string{"u"}) // as if the consumer had subscribed to it earlier
-		p.balancing.Unlock()
-		p.rejoin()
-		wrong := kmsg.ConsumerMemberAssignment{Topics: []kmsg.ConsumerMemberAssignmentTopic{{Topic: "u", Partitions: []int32{0}}}}
-		p.follow(wrong.AppendTo(nil))
-		p.rejoin()
-		wantError(t, p.events.Faults().Err(), assignorAdvice)
-	})
-}
-
 func TestSharingForgetsClosedClients(t *testing.T) {
 	inProcess(t, func(t *testing.T, p *process) {
 		p.start()

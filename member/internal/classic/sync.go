@@ -104,25 +104,26 @@ func (g *Group) synced(s syncResult) {
 	}
 }
 
-// noteTopics records the topics of a JoinGroup for checkSubscribed. The next assignment may be another
-// client's, so it keeps one subscription for each.
+// noteTopics records the topics of a JoinGroup for checkSubscribed. If the next assignment may be
+// another client's, the topics of all earlier JoinGroups stay valid, because either client can join
+// any number of times first. Beside an admin client, the check therefore misses a former topic.
 func (g *Group) noteTopics(topics []string) {
 	g.mu.Lock()
-	g.sharing.dropClosed()
-	clients := max(len(g.sharing.clients), 1)
+	mayBeShared := g.sharing.isPossible()
 	g.mu.Unlock()
-	g.subscriptions = append(g.subscriptions, slices.Clone(topics))
-	outdated := max(len(g.subscriptions)-clients, 0)
-	g.subscriptions = slices.Delete(g.subscriptions, 0, outdated)
+	if !mayBeShared {
+		g.topics = nil
+	}
+	g.topics = append(g.topics, topics...)
+	slices.Sort(g.topics)
+	g.topics = slices.Compact(g.topics)
 }
 
 // checkSubscribed reports partitions of a topic that the member's JoinGroup did not list. That list includes
 // retry topics and the matches of patterns, and is unaffected by topics that were added or purged since.
 func (g *Group) checkSubscribed(owned []assign.TopicPartitions) {
-	topics := slices.Concat(g.subscriptions...)
-	slices.Sort(topics)
 	i := slices.IndexFunc(owned, func(tp assign.TopicPartitions) bool {
-		_, subscribed := slices.BinarySearch(topics, tp.Topic)
+		_, subscribed := slices.BinarySearch(g.topics, tp.Topic)
 		return !subscribed && len(tp.Partitions) > 0
 	})
 	if i < 0 || g.isServerSide() { // the broker applies a new subscription in several steps
