@@ -111,8 +111,8 @@ func TestAgeIsUnknownWithoutRead(t *testing.T) {
 	})
 }
 
-// A rate limit rules out the estimate.
-func TestAgeWithoutReadWarnsUnderARateLimit(t *testing.T) {
+// A rate limit rules out the estimate. READ is still optional, and programs may treat any warning as a failure.
+func TestAgeWithoutReadHasNoWarningUnderARateLimit(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(1, "orders"), kfake.SeedTopics(50, offsetsTopic))
 		fill(t, fake, "orders", 0, 5)
@@ -123,8 +123,11 @@ func TestAgeWithoutReadWarnsUnderARateLimit(t *testing.T) {
 		if err != nil || answer.Err() != nil {
 			t.Fatalf("got error %v, errors %+v; want none", err, answer.Errors)
 		}
-		if w := answer.Warnings; len(w) != 1 || w[0].Code != inspect.CodeNotAuthorized || w[0].Target != "orders" {
-			t.Errorf("got warnings %v, want NOT_AUTHORIZED for orders", w)
+		if len(answer.Warnings) > 0 {
+			t.Errorf("got warnings %v, want none", answer.Warnings)
+		}
+		if older := answer.Data[0].Lag.Older(time.Hour); older != nil {
+			t.Errorf("got Older %t, want it unknown", *older)
 		}
 	})
 }
