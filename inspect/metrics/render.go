@@ -13,10 +13,9 @@ import (
 )
 
 const (
-	// perGroup and perPartition are the maximum numbers of series of each. A group can have up to
-	// maxOptional more; see [group.optionalSeries].
+	// perGroup and perPartition are the maximum numbers of series of each. A group can have a few
+	// more; see [group.optionalSeries].
 	perGroup     = 19
-	maxOptional  = 4
 	perPartition = 3
 )
 
@@ -68,6 +67,7 @@ type omitted struct{ groups, partitions, names, excluded int }
 func (e *Exporter) rows() ([]groupRow, []partitionRow, omitted) {
 	var left omitted
 	budget := e.options.MaxSeries
+	maxOptional := 0
 	groups := make([]groupRow, 0, len(e.groups))
 	for _, name := range slices.Sorted(maps.Keys(e.groups)) {
 		if e.isHidden(e.groups[name]) {
@@ -85,6 +85,7 @@ func (e *Exporter) rows() ([]groupRow, []partitionRow, omitted) {
 		row.lag, row.stable, row.age = row.sums()
 		groups = append(groups, row)
 		budget -= row.optionalSeries()
+		maxOptional = max(maxOptional, row.optionalSeries())
 	}
 	if limit := max(1, budget/perGroup, e.options.MaxSeries/(perGroup+maxOptional)); len(groups) > limit {
 		left.groups = len(groups) - limit

@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -23,5 +24,16 @@ func TestStalledPartitionsKeepTheirSeriesLongest(t *testing.T) {
 	}
 	if !strings.Contains(text, `groupkit_partition_stalled_seconds{group="orders",topic="orders",partition="1"} 60`) || !strings.Contains(text, `groupkit_left_out{what="partitions"} 2`) {
 		t.Errorf("want partition 1 stalled for 60s and 2 partitions omitted, got:\n%s", text)
+	}
+}
+
+func TestMaxSeriesReservesNothingForAGaugeThatNoGroupHas(t *testing.T) {
+	const fitting = 50
+	e := New(nil, Options{MaxSeries: fitting * (perGroup + 3)})
+	for i := range 2 * fitting {
+		e.group(fmt.Sprint("g", i)).members = memberGauges{utilization: new(0.5), warmUpAge: new(time.Minute)}
+	}
+	if groups, _, _ := e.rows(); len(groups) != fitting {
+		t.Errorf("got %d groups, want %d", len(groups), fitting)
 	}
 }
