@@ -37,10 +37,10 @@ func (b *balancer) JoinGroupMetadata(topics []string, current map[string][]int32
 	g.balancing.Lock()
 	defer g.balancing.Unlock()
 	if b.first {
+		g.noteTopics(topics)
 		g.joining(topics)
 		g.static.prepare(g.ctx, g.channel.Load(), topics)
 		g.note = g.joinNote()
-		g.noteTopics(topics)
 	}
 	owned := groupmeta.List(current)
 

@@ -126,6 +126,25 @@ func TestSharingReplacesTheAdviceAboutTheAssignor(t *testing.T) {
 	})
 }
 
+func TestSharingWithAnAdminClientReportsAFormerTopic(t *testing.T) {
+	inProcess(t, func(t *testing.T, p *process) {
+		p.start()
+		p.newClient(kgo.ConsumerGroup("g"))
+		p.kgo.PauseFetchTopics("u")
+		p.kgo.AddConsumeTopics("u")
+		pass(time.Minute)
+
+		wrong := kmsg.ConsumerMemberAssignment{Topics: []kmsg.ConsumerMemberAssignmentTopic{{Topic: "u", Partitions: []int32{0}}}}
+		p.follow(wrong.AppendTo(nil))
+		p.rejoin()
+		p.wantWarnings(assignorAdvice, 0)
+
+		p.kgo.PurgeTopicsFromConsuming("u")
+		pass(time.Second)
+		wantError(t, p.events.Faults().Err(), assignorAdvice)
+	})
+}
+
 func TestSharingForgetsClosedClients(t *testing.T) {
 	inProcess(t, func(t *testing.T, p *process) {
 		p.start()

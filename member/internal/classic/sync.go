@@ -104,19 +104,23 @@ func (g *Group) synced(s syncResult) {
 	}
 }
 
-// noteTopics records the topics of a JoinGroup for checkSubscribed. If the next assignment may be
-// another client's, the topics of all earlier JoinGroups stay valid, because either client can join
-// any number of times first. Beside an admin client, the check therefore misses a former topic.
+// noteTopics records the topics of a JoinGroup for checkSubscribed, before joining changes the membership.
+// Once JoinGroups with different topics have overlapped, they may be those of two clients, and either can
+// get the next assignment. All topics then stay valid until only one client is left.
 func (g *Group) noteTopics(topics []string) {
 	g.mu.Lock()
 	mayBeShared := g.sharing.isPossible()
+	overlaps := !g.membership.synced && len(g.topics) > 0
 	g.mu.Unlock()
-	if !mayBeShared {
-		g.topics = nil
+
+	topics = slices.Sorted(slices.Values(topics))
+	conflicts := overlaps && !slices.Equal(topics, g.topics)
+	g.mergesTopics = mayBeShared && (g.mergesTopics || conflicts)
+	if g.mergesTopics {
+		topics = append(topics, g.topics...)
+		slices.Sort(topics)
 	}
-	g.topics = append(g.topics, topics...)
-	slices.Sort(g.topics)
-	g.topics = slices.Compact(g.topics)
+	g.topics = slices.Compact(topics)
 }
 
 // checkSubscribed reports partitions of a topic that the member's JoinGroup did not list. That list includes
