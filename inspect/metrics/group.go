@@ -34,7 +34,7 @@ type group struct {
 	uncommitted, unknown, unseen int
 	counted                      bool // the counts above are set
 
-	unowned int64 // the last known result of [unownedRecords]
+	unowned unownedRecords
 	members memberGauges
 
 	goodAt time.Time    // start of the last fully successful poll
@@ -147,9 +147,7 @@ func (g *group) update(found inspect.Group, at time.Time, hasCommits bool) bool 
 		g.generation = found.Generation
 	}
 	g.members.update(found, at, hasCommits)
-	if records, known := unownedRecords(found); known {
-		g.unowned = records
-	}
+	g.unowned = g.unowned.after(found)
 	whole := found.State != nil && found.Members != nil && found.Lag != nil && found.Lag.Unknown == 0
 	if found.Lag == nil {
 		return false

@@ -212,8 +212,8 @@ func (e *Exporter) renderGroups(t *text, groups []groupRow, now time.Time) {
 		}
 	})
 	each("groupkit_group_unowned_records", gauge, "Records in subscribed partitions that have neither an owner nor a committed offset. Absent if there are none.", func(g groupRow) {
-		if g.unowned > 0 {
-			t.sample(float64(g.unowned), "group", g.name)
+		if records := g.unowned.total(); records > 0 {
+			t.sample(float64(records), "group", g.name)
 		}
 	})
 	each("groupkit_group_stalled_partitions", gauge, "Partitions in which records are waiting, while their owners do not advance the committed offset.", func(g groupRow) {
@@ -265,7 +265,7 @@ func (e *Exporter) renderGroups(t *text, groups []groupRow, now time.Time) {
 // optionalSeries returns the number of series that the group has beyond perGroup, which is usually 0.
 func (g *group) optionalSeries() int {
 	n := g.members.series()
-	if g.unowned > 0 {
+	if g.unowned.total() > 0 {
 		n++
 	}
 	return n

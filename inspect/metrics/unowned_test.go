@@ -48,6 +48,8 @@ func TestUnownedRecords(t *testing.T) {
 	unreadEnd.End = nil
 	unreadTopic := owned
 	unreadTopic.Start, unreadTopic.End = nil, nil
+	unreadOther := unreadTopic
+	unreadOther.Topic = "payments"
 
 	share := polled("g", "Stable", waiting)
 	share.Type = new("share")
@@ -55,6 +57,8 @@ func TestUnownedRecords(t *testing.T) {
 	unreadAssignment.Members[0].Assigned = nil
 	unreadLag := polled("g", "Stable")
 	unreadLag.Lag = nil
+	unsubscribed := polled("g", "Stable", unreadOther)
+	unsubscribed.Members[0].Topics = []string{"payments"}
 	empty := polled("g", "Empty")
 	empty.Members = []inspect.Member{}
 
@@ -77,6 +81,10 @@ func TestUnownedRecords(t *testing.T) {
 		"unreadable metadata":      {polled("g", "Stable", unreadTopic), "absent", "3"},
 		"unreadable lag":           {unreadLag, "absent", "3"},
 		"one of two is unreadable": {polled("g", "Stable", unreadEnd, unownedRow(1, 0, 5)), "5", "5"},
+
+		"an owner beside an unreadable topic":       {polled("g", "Stable", owned, unreadOther), "absent", "absent"},
+		"no rows beside an unreadable topic":        {polled("g", "Stable", unreadOther), "absent", "3"},
+		"a former topic beside an unreadable topic": {unsubscribed, "absent", "absent"},
 	} {
 		const series = `groupkit_group_unowned_records{group="g"}`
 		e := New(nil, Options{})
