@@ -123,7 +123,7 @@ func TestZooKeeperGuardStartsItsTimerOnlyIfAnOverdueRequestIsLost(t *testing.T) 
 	}
 }
 
-// This also checks the text of kgo's error, on which diedInQueue relies.
+// This also checks the text of kgo's error, on which wasClosedByClient relies.
 func TestKgoFailsAQueuedRequestWithoutStartingTheGuardsTimer(t *testing.T) {
 	withGuardedBroker(t, func(t *testing.T, b *guardedBroker) {
 		b.Controller.Hold(time.Minute)
@@ -137,6 +137,29 @@ func TestKgoFailsAQueuedRequestWithoutStartingTheGuardsTimer(t *testing.T) {
 		b.wantBackoff("behind the other request", true)
 		time.Sleep(10 * time.Second)
 		b.wantBackoff("after its cancellation", false)
+	})
+}
+
+// kgo closes the connections of a seed that is replaced, and of a broker that leaves the metadata.
+func TestZooKeeperGuardBoundsTheRequestsWhoseConnectionKgoCloses(t *testing.T) {
+	withGuardedBroker(t, func(t *testing.T, b *guardedBroker) {
+		seeds := kgox.Value[[]string](b.client, kgo.SeedBrokers)
+		for outage := range 2 {
+			before := b.Blocked()
+			b.StopFor(10 * time.Minute)
+			for range 20 {
+				_, _ = b.send(t.Context(), 10*time.Second)
+				time.Sleep(time.Second)
+				if err := b.client.UpdateSeedBrokers(seeds...); err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(time.Second)
+			}
+			if got := b.Blocked() - before; got < 1 || got > 2 {
+				t.Errorf("outage %d: got %d blocked threads, want 1 or 2", outage, got)
+			}
+			time.Sleep(time.Hour)
+		}
 	})
 }
 
