@@ -147,6 +147,11 @@ groups:
       # The clause on "up" finds one of several exporters: a target that was an exporter in the last day
       # is down, and fewer exporters run than before, so none has replaced it. Only a number that lasted
       # ten minutes counts, because an old pod and its replacement can overlap.
+      # Limits of that clause:
+      # - It resolves after a day, and misses an exporter whose target is gone or whose replacement never
+      #   starts. To cover those cases, give each exporter its own job, and alert on
+      #   absent(groupkit_look_timestamp_seconds{job="..."}) for each.
+      # - Within a day of a scale-down, an evicted pod that remains a target opens a false ticket. Delete that pod.
       - alert: GroupsNotSeen
         expr: >
           count by (job, instance) (changes(groupkit_group_look_timestamp_seconds[10m]) == 0 and groupkit_group_look_timestamp_seconds)
