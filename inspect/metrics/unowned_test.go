@@ -48,6 +48,7 @@ func TestUnownedRecords(t *testing.T) {
 	unreadEnd.End = nil
 	unreadTopic := owned
 	unreadTopic.Start, unreadTopic.End = nil, nil
+	unreadTopic.Partition = 1
 	unreadOther := unreadTopic
 	unreadOther.Topic = "payments"
 
@@ -80,8 +81,9 @@ func TestUnownedRecords(t *testing.T) {
 		"an unreadable log end":    {polled("g", "Stable", unreadEnd), "absent", "3"},
 		"unreadable metadata":      {polled("g", "Stable", unreadTopic), "absent", "3"},
 		"unreadable lag":           {unreadLag, "absent", "3"},
-		"one of two is unreadable": {polled("g", "Stable", unreadEnd, unownedRow(1, 0, 5)), "5", "5"},
+		"one of two is unreadable": {polled("g", "Stable", unreadEnd, unownedRow(1, 0, 5)), "5", "8"},
 
+		"an owner beside an offline partition":      {polled("g", "Stable", owned, unreadTopic), "absent", "absent"},
 		"an owner beside an unreadable topic":       {polled("g", "Stable", owned, unreadOther), "absent", "absent"},
 		"no rows beside an unreadable topic":        {polled("g", "Stable", unreadOther), "absent", "3"},
 		"a former topic beside an unreadable topic": {unsubscribed, "absent", "absent"},
