@@ -42,7 +42,7 @@ type guardedBroker struct {
 
 func withGuardedBroker(t *testing.T, test func(*testing.T, *guardedBroker)) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
-		cluster := kafkatest.NewCluster(t, kfake.NumBrokers(1))
+		cluster := kafkatest.NewCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "orders"))
 		b := &guardedBroker{ZooKeeper: cluster.NewZooKeeper(t, kmsg.DescribeConfigs), t: t, guard: kgox.NewZooKeeperGuard()}
 		b.client = cluster.NewClient(t, kgo.Dialer(b.Dial))
 		test(t, b)
@@ -52,7 +52,9 @@ func withGuardedBroker(t *testing.T, test func(*testing.T, *guardedBroker)) {
 func (b *guardedBroker) send(ctx context.Context, timeout time.Duration) (sent bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	_, sent, err = b.guard.Send(ctx, b.client.SeedBrokers()[0], kmsg.NewPtrDescribeConfigsRequest())
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "orders"}}
+	_, sent, err = b.guard.Send(ctx, b.client.SeedBrokers()[0], req)
 	return sent, err
 }
 
@@ -155,10 +157,13 @@ func TestZooKeeperGuardBoundsTheRequestsWhoseConnectionKgoCloses(t *testing.T) {
 				}
 				time.Sleep(time.Second)
 			}
-			if got := b.Blocked() - before; got < 1 || got > 2 {
-				t.Errorf("outage %d: got %d blocked threads, want 1 or 2", outage, got)
+			if got := b.Blocked() - before; got != 2 {
+				t.Errorf("outage %d: got %d blocked threads, want 2", outage, got)
 			}
 			time.Sleep(time.Hour)
+			if _, err := b.send(t.Context(), 10*time.Second); err != nil {
+				t.Fatalf("got %v after the outage, want a response", err)
+			}
 		}
 	})
 }

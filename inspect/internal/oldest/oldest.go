@@ -71,16 +71,16 @@ func (r Record) sinceWritten(at time.Time) (time.Duration, bool) {
 	return max(age, 0), r.Written.UnixMilli() >= 0 && age > -time.Minute
 }
 
-type requireReadKey struct{}
+type warnOfDenialsKey struct{}
 
-// RequireRead returns a context whose call warns of each topic where READ is denied. Otherwise READ is optional, and
-// a denial is not worth a warning on every call.
-func RequireRead(ctx context.Context) context.Context {
-	return context.WithValue(ctx, requireReadKey{}, true)
+// WarnOfDenials returns a context whose call warns of each topic where READ is denied. Otherwise READ is optional,
+// and a denial is not worth a warning on every call.
+func WarnOfDenials(ctx context.Context) context.Context {
+	return context.WithValue(ctx, warnOfDenialsKey{}, true)
 }
 
-// RequiresRead reports whether ctx derives from [RequireRead].
-func RequiresRead(ctx context.Context) bool { return ctx.Value(requireReadKey{}) != nil }
+// WarnsOfDenials reports whether ctx derives from [WarnOfDenials].
+func WarnsOfDenials(ctx context.Context) bool { return ctx.Value(warnOfDenialsKey{}) != nil }
 
 // Finder finds records and caches them. It is safe for concurrent use.
 type Finder struct {

@@ -145,6 +145,27 @@ func TestSharingWithAnAdminClientReportsAFormerTopic(t *testing.T) {
 	})
 }
 
+func TestSharingKeepsTheTopicsOfAConsumerThatSyncsLate(t *testing.T) {
+	inProcess(t, func(t *testing.T, p *process) {
+		p.start()
+		p.newClient(kgo.ConsumerGroup("g"))
+		b := &balancer{group: p.Group, protocol: cooperative, first: true}
+		join := func(topic string) { b.JoinGroupMetadata([]string{topic}, nil, 1) }
+		sync := func(topic string) {
+			a := kmsg.ConsumerMemberAssignment{Topics: []kmsg.ConsumerMemberAssignmentTopic{{Topic: topic, Partitions: []int32{0}}}}
+			if _, err := b.ParseSyncAssignment(a.AppendTo(nil)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		join("t")
+		join("u")
+		sync("u")
+		join("u")
+		sync("t")
+		p.wantWarnings(assignorAdvice, 0)
+	})
+}
+
 func TestSharingForgetsClosedClients(t *testing.T) {
 	inProcess(t, func(t *testing.T, p *process) {
 		p.start()

@@ -107,6 +107,9 @@ func (g *Group) synced(s syncResult) {
 // noteTopics records the topics of a JoinGroup for checkSubscribed, before joining changes the membership.
 // Once JoinGroups with different topics have overlapped, they may be those of two clients, and either can
 // get the next assignment. All topics then stay valid until only one client is left.
+//
+// kgo does not say which client joins. So a change of topics during a rebalance can hide a former topic beside
+// an admin client, or cause one false report if two consumers had the same topics.
 func (g *Group) noteTopics(topics []string) {
 	g.mu.Lock()
 	mayBeShared := g.sharing.isPossible()
