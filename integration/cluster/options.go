@@ -69,6 +69,8 @@ func WithPatience() Option {
 			"broker.session.timeout.ms":          "60000",
 			"controller.quorum.fetch.timeout.ms": "20000",
 			"replica.lag.time.max.ms":            "60000",
+			// A killed node cannot register until its old session has expired, and exits after this timeout.
+			"initial.broker.registration.timeout.ms": "300000",
 		})
 	}
 }
