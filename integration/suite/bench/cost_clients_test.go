@@ -20,6 +20,10 @@ import (
 // slowHandler is the argument of a client that falls behind.
 const slowHandler = "-per-record=5ms"
 
+// startGap separates the starts of clients that run side by side. sarama's first fetch covers only the partitions that
+// start within 100 ms, and the others wait until its records are handled.
+const startGap = 3 * time.Second
+
 // A clientBench runs the program in the folder clients.
 type clientBench struct {
 	*gridBroker
@@ -136,7 +140,9 @@ func (c *clientBench) compare(w clientWorkload) [][]float64 {
 				report := c.run(comparedClients[i].name, w.topic, nil, w.args...)
 				values[i] = append(values[i], w.of(report))
 			})
-			if !w.sleeps {
+			if w.sleeps {
+				time.Sleep(startGap)
+			} else {
 				running.Wait()
 			}
 		}
