@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -15,9 +14,9 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
-)
 
-var update = flag.Bool("update", false, "rewrite the files in testdata")
+	"github.com/groupkit/groupkit/internal/testutil/goldentest"
+)
 
 // measured matches fields that vary between runs or are tested in package assign.
 var measured = regexp.MustCompile(`"(elapsedNs|lowerBound)":[^,}]+`)
@@ -43,19 +42,7 @@ func TestRun(t *testing.T) {
 			if want := (Counts{18, 8, 1}); counts != want {
 				t.Errorf("got %+v, want %+v", counts, want)
 			}
-			golden := filepath.Join("testdata", name)
-			if *update {
-				if err := os.WriteFile(golden, []byte(got), 0o644); err != nil {
-					t.Fatal(err)
-				}
-			}
-			want, err := os.ReadFile(golden)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if got != string(want) {
-				t.Errorf("want\n%s\ngot\n%s", want, got)
-			}
+			goldentest.Check(t, filepath.Join("testdata", name), got)
 		})
 	}
 }

@@ -1,11 +1,8 @@
 package main
 
 import (
-	"bytes"
 	"encoding/json"
-	"flag"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -16,10 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
+	"github.com/groupkit/groupkit/internal/testutil/goldentest"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
-
-var update = flag.Bool("update", false, "rewrite the files in testdata")
 
 type envelope struct {
 	Schema           *string
@@ -269,21 +265,12 @@ func wantShapes(t *testing.T, fake cluster, commands map[string]string) {
 	}
 }
 
-// wantShape compares a shape with testdata/NAME.shape.json, which -update rewrites.
+// wantShape compares a shape with testdata/NAME.shape.json.
 func wantShape(t *testing.T, name string, shape any) {
 	t.Helper()
 	got, err := json.MarshalIndent(shape, "", "  ")
 	if err != nil {
 		t.Fatal(err)
 	}
-	got = append(got, '\n')
-	golden := filepath.Join("testdata", name+".shape.json")
-	if *update {
-		if err := os.WriteFile(golden, got, 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if want, err := os.ReadFile(golden); err != nil || !bytes.Equal(got, want) {
-		t.Errorf("%s: got the shape\n%s\nwant\n%s(read error: %v)", golden, got, want, err)
-	}
+	goldentest.Check(t, filepath.Join("testdata", name+".shape.json"), string(got)+"\n")
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/inspect/watch"
+	"github.com/groupkit/groupkit/internal/testutil/goldentest"
 )
 
 // TestDays runs the transcripts in testdata/days, and checks the verdicts below
@@ -50,13 +51,7 @@ func TestDays(t *testing.T) {
 				t.Fatal(err)
 			}
 			got, diagnoses := playDays(t, string(want))
-			if *update {
-				if err := os.WriteFile(file, got, 0o644); err != nil {
-					t.Fatal(err)
-				}
-			} else if !bytes.Equal(got, want) {
-				t.Errorf("got\n%s\nwant\n%s", got, want)
-			}
+			goldentest.Check(t, file, string(got))
 			for _, d := range diagnoses {
 				for _, v := range d.Verdicts {
 					if !strings.HasPrefix(name, "trouble") && blames(v) {

@@ -1,18 +1,15 @@
 package explain
 
 import (
-	"flag"
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/groupkit/groupkit/inspect/watch"
+	"github.com/groupkit/groupkit/internal/testutil/goldentest"
 )
-
-var update = flag.Bool("update", false, "rewrite the files in testdata")
 
 // allCases returns inputs that together produce every text.
 func allCases() [][]Observation {
@@ -157,20 +154,5 @@ func TestEveryText(t *testing.T) {
 		}
 		fmt.Fprintln(&out)
 	}
-	const golden = "testdata/texts.txt"
-	if *update {
-		if err := os.MkdirAll("testdata", 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(golden, []byte(out.String()), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	want, err := os.ReadFile(golden)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if out.String() != string(want) {
-		t.Errorf("the texts differ from %s; if that is intended, run with -update. Got:\n%s", golden, out.String())
-	}
+	goldentest.Check(t, "testdata/texts.txt", out.String())
 }

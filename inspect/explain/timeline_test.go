@@ -1,12 +1,13 @@
 package explain
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/groupkit/groupkit/internal/testutil/goldentest"
 )
 
 // TestTimelines compares the timelines of the transcripts in
@@ -25,14 +26,7 @@ func TestTimelines(t *testing.T) {
 		d := Replay(group, seen, Limits{}, Period{})
 		got = append(got, input+"----\n"+formatTimeline(d.Timeline))
 	}
-	all := strings.Join(got, "\n")
-	if *update {
-		if err := os.WriteFile(file, []byte(all), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	} else if !bytes.Equal([]byte(all), want) {
-		t.Errorf("got\n%s\nwant\n%s", all, want)
-	}
+	goldentest.Check(t, file, strings.Join(got, "\n"))
 }
 
 func playDay(t *testing.T, text string) (group string, seen []Observation) {

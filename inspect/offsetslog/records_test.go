@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/hex"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"os"
 	"strings"
@@ -13,9 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect/internal/wire"
+	"github.com/groupkit/groupkit/internal/testutil/goldentest"
 )
-
-var update = flag.Bool("update", false, "rewrite the files in testdata")
 
 func recordBytes(version int16, leader *string, generation int32, members int) []byte {
 	value := kmsg.NewGroupMetadataValue()
@@ -101,16 +99,7 @@ func TestEveryRecordThatKafkaWritesIsDecoded(t *testing.T) {
 			t.Errorf("type %d: got known = %v, want %v", number, known, seen[number])
 		}
 	}
-	golden := "testdata/records.decoded.txt"
-	if *update {
-		if err := os.WriteFile(golden, out.Bytes(), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	want, err := os.ReadFile(golden)
-	if err != nil || string(want) != out.String() {
-		t.Errorf("%v: got\n%s\nwant\n%s", err, &out, want)
-	}
+	goldentest.Check(t, "testdata/records.decoded.txt", out.String())
 }
 
 func FuzzRecordKey(f *testing.F) {

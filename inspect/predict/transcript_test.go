@@ -2,7 +2,6 @@ package predict
 
 import (
 	"bytes"
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-)
 
-var update = flag.Bool("update", false, "rewrite the transcripts in testdata")
+	"github.com/groupkit/groupkit/internal/testutil/goldentest"
+)
 
 // TestTranscripts runs the files in testdata: each command, and below a line of
 // dashes what it does. Commands are
@@ -38,13 +37,7 @@ func TestTranscripts(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if *update {
-				if err := os.WriteFile(file, got, 0o644); err != nil {
-					t.Fatal(err)
-				}
-			} else if !bytes.Equal(got, want) {
-				t.Errorf("got\n%s\nwant\n%s", got, want)
-			}
+			goldentest.Check(t, file, string(got))
 		})
 	}
 }

@@ -3,21 +3,18 @@ package planview
 import (
 	"bytes"
 	"encoding/xml"
-	"flag"
 	"fmt"
 	"io"
 	"math"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"unicode/utf8"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/goldentest"
 )
-
-var update = flag.Bool("update", false, "rewrite the files in testdata")
 
 // example returns the picture of a group whose first member leaves while another joins.
 func example(t *testing.T, members, partitions int, weighed bool) Picture {
@@ -79,19 +76,7 @@ func TestSVG(t *testing.T) {
 			if err := p.SVG(&got); err != nil {
 				t.Fatal(err)
 			}
-			golden := filepath.Join("testdata", name)
-			if *update {
-				if err := os.WriteFile(golden, got.Bytes(), 0o644); err != nil {
-					t.Fatal(err)
-				}
-			}
-			want, err := os.ReadFile(golden)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if !bytes.Equal(got.Bytes(), want) {
-				t.Errorf("the picture differs from %s; rerun with -update and review it", golden)
-			}
+			goldentest.Check(t, filepath.Join("testdata", name), got.String())
 			wellFormed(t, got.Bytes())
 		})
 	}

@@ -2,8 +2,6 @@ package group
 
 import (
 	"bytes"
-	"flag"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -11,9 +9,8 @@ import (
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/output"
 	"github.com/groupkit/groupkit/inspect/explain"
 	"github.com/groupkit/groupkit/inspect/watch"
+	"github.com/groupkit/groupkit/internal/testutil/goldentest"
 )
-
-var update = flag.Bool("update", false, "rewrite the files in testdata")
 
 // The golden file covers every part of a diagnosis.
 func TestDiagnosisText(t *testing.T) {
@@ -43,19 +40,7 @@ func TestDiagnosisText(t *testing.T) {
 	if err := output.WriteTable(&out, false, func(t *output.Table) { diagnosisText(t, explain.Diagnose("orders", seen, explain.Limits{})) }); err != nil {
 		t.Fatal(err)
 	}
-	const golden = "testdata/group-explain.txt"
-	if *update {
-		if err := os.WriteFile(golden, out.Bytes(), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	want, err := os.ReadFile(golden)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if out.String() != string(want) {
-		t.Errorf("output differs from %s (-update rewrites it): got\n%s\nwant\n%s", golden, &out, want)
-	}
+	goldentest.Check(t, "testdata/group-explain.txt", out.String())
 }
 
 // Member IDs are shortened as in tables. Other names are not, even if they resemble a member ID.
