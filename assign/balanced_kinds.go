@@ -28,7 +28,7 @@ func (p *problem) makeKinds(pins []Pin, nonDraining [][]int32) {
 		for _, t := range l.topics[1:] {
 			eligible = intersect(eligible, nonDraining[t])
 		}
-		l.same = p.newKind(l, eligible)
+		l.baseKind = p.newKind(l, eligible)
 		for _, t := range l.topics {
 			for _, pin := range pinsOf(p.ix.topics[t], byTopic) {
 				p.pin(l, t, pin)
@@ -78,7 +78,7 @@ func (p *problem) pin(l *lane, t int, pin Pin) {
 		case after == before:
 		case after != unassigned:
 			l.setKind(u, after)
-		case before == l.same:
+		case before == l.baseKind:
 			p.reportUnmet(t, u, ConstraintPin, fmt.Sprintf("no eligible member matches %s", pin))
 		default:
 			p.reportUnmet(t, u, ConstraintPin, fmt.Sprintf("no member allowed by earlier pins matches %s", pin))

@@ -13,10 +13,10 @@ import (
 // A lane holds the units of one topic, or of a set of co-partitioned topics. Unit n contains
 // partition n of each topic, and is assigned as a whole.
 type lane struct {
-	topics []int // topic numbers in index, ascending
-	size   int32 // number of units
-	kinds  []int32
-	same   int32 // the kind of all units, if kinds is nil
+	topics   []int   // topic numbers in index, ascending
+	size     int32   // number of units
+	kinds    []int32 // unit → index in problem.kinds; nil if all units are of baseKind
+	baseKind int32   // of the units that no pin, refusal or rule restricts
 }
 
 // A problem is a Group translated into lanes, units and kinds.
@@ -221,14 +221,14 @@ func (p *problem) unitPartitions(lane, unit int) (n int32) {
 
 func (l *lane) kind(unit int32) int32 {
 	if l.kinds == nil {
-		return l.same
+		return l.baseKind
 	}
 	return l.kinds[unit]
 }
 
 func (l *lane) setKind(unit, kind int32) {
 	if l.kinds == nil {
-		l.kinds = slices.Repeat([]int32{l.same}, int(l.size))
+		l.kinds = slices.Repeat([]int32{l.baseKind}, int(l.size))
 	}
 	l.kinds[unit] = kind
 }

@@ -30,12 +30,12 @@ func newTopicCounts(s *weightSolver, tolerance float64) *topicCounts {
 	units, capacity := make([]float64, len(p.lanes)), make([]float64, len(p.lanes))
 	for i := range p.lanes {
 		l := &p.lanes[i]
-		if lastKind == none || !sameList(p.kinds[lastKind].eligible, p.kinds[l.same].eligible) {
-			lastKind, last = l.same, capacityOf(l.same)
+		if lastKind == none || !sameList(p.kinds[lastKind].eligible, p.kinds[l.baseKind].eligible) {
+			lastKind, last = l.baseKind, capacityOf(l.baseKind)
 		}
 		units[i], capacity[i] = float64(l.size), last
 		t.classOf[i] = none
-		if class := p.kinds[l.same].class; class != "" && s.same {
+		if class := p.kinds[l.baseKind].class; class != "" && s.same {
 			n, known := number[class]
 			if !known {
 				n = int32(len(units))

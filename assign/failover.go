@@ -41,7 +41,7 @@ func (f Failover) Assign(g Group) (Plan, error) {
 	p := newProblem(g, &Balanced{})
 	for i := range p.lanes {
 		l := &p.lanes[i]
-		first := f.first(p, l.same)
+		first := f.first(p, l.baseKind)
 		if f.StayPut {
 			if owner, all := l.onlyOwner(p.owner[i]); all {
 				first = owner
@@ -49,7 +49,7 @@ func (f Failover) Assign(g Group) (Plan, error) {
 		}
 		for u := range p.placed[i] {
 			p.placed[i][u] = first
-			if kind := l.kind(int32(u)); kind != l.same && !slices.Contains(p.kinds[kind].eligible, first) {
+			if kind := l.kind(int32(u)); kind != l.baseKind && !slices.Contains(p.kinds[kind].eligible, first) {
 				p.placed[i][u] = f.first(p, kind)
 			}
 		}
@@ -69,7 +69,7 @@ func (f Failover) first(p *problem, kind int32) int32 {
 func (l *lane) onlyOwner(owners []int32) (owner int32, one bool) {
 	owner = unassigned
 	for u, m := range owners {
-		if m != unassigned && l.kind(int32(u)) == l.same {
+		if m != unassigned && l.kind(int32(u)) == l.baseKind {
 			if owner != unassigned && owner != m {
 				return unassigned, false
 			}

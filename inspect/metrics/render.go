@@ -52,80 +52,114 @@ func (p partitionRow) rank() int64 {
 
 // render writes all metrics. The caller holds the lock.
 func (e *Exporter) render(now time.Time) []byte {
-	groups, partitions, left := e.rows()
+	groups, partitions, omitted := e.rows()
 	t := &text{}
-	e.renderPolls(t, left)
+	e.renderPolls(t, omitted)
 	e.renderGroups(t, groups, now)
 	renderPartitions(t, partitions, now)
 	return t.out.Bytes()
 }
 
-// omitted counts what is not exported.
-type omitted struct{ groups, partitions, names, excluded int }
+// omissions counts the groups and partitions that have no series, by reason.
+type omissions struct {
+	groups, partitions int // above MaxSeries
+	names              int // not valid as a label
+	excluded           int
+}
 
-// rows returns the sorted groups and partitions that fit within MaxSeries.
-func (e *Exporter) rows() ([]groupRow, []partitionRow, omitted) {
-	var left omitted
-	budget := e.options.MaxSeries
-	maxOptional := 0
+// rows returns the sorted groups and partitions that fit within MaxSeries. Groups have priority.
+func (e *Exporter) rows() ([]groupRow, []partitionRow, omissions) {
+	var omitted omissions
+	groups := e.groupRows(&omitted)
+	var allOptional, maxOptional int
+	for _, g := range groups {
+		allOptional += g.optionalSeries()
+		maxOptional = max(maxOptional, g.optionalSeries())
+	}
+	budget := e.options.MaxSeries - allOptional
+
+	// The groups to keep are not chosen yet, so their optional series are unknown. Both estimates
+	// reserve enough for any choice, so the larger one fits.
+	reservingForAll := budget / perGroup
+	reservingTheMostForEach := e.options.MaxSeries / (perGroup + maxOptional)
+	maxGroups := max(reservingForAll, reservingTheMostForEach, 1) // even the lowest limit exports a group
+	if len(groups) > maxGroups {
+		omitted.groups = len(groups) - maxGroups
+		groups = topGroups(groups, maxGroups)
+	}
+
+	partitions := partitionRows(groups, &omitted)
+	maxPartitions := max(0, budget-perGroup*len(groups)) / perPartition
+	if len(partitions) > maxPartitions {
+		omitted.partitions = len(partitions) - maxPartitions
+		partitions = topPartitions(partitions, maxPartitions)
+	}
+	return groups, partitions, omitted
+}
+
+// groupRows returns the sorted groups that may be exported.
+func (e *Exporter) groupRows(omitted *omissions) []groupRow {
 	groups := make([]groupRow, 0, len(e.groups))
 	for _, name := range slices.Sorted(maps.Keys(e.groups)) {
-		if e.isHidden(e.groups[name]) {
-			continue
+		switch g := e.groups[name]; {
+		case e.isHidden(g):
+		case g.excluded:
+			omitted.excluded++
+		case !canBeLabel(name):
+			omitted.names++
+		default:
+			row := groupRow{group: g, stalls: g.stalls()}
+			row.lag, row.stable, row.age = row.sums()
+			groups = append(groups, row)
 		}
-		if e.groups[name].excluded {
-			left.excluded++
-			continue
-		}
-		if !canBeLabel(name) {
-			left.names++
-			continue
-		}
-		row := groupRow{group: e.groups[name], stalls: e.groups[name].stalls()}
-		row.lag, row.stable, row.age = row.sums()
-		groups = append(groups, row)
-		budget -= row.optionalSeries()
-		maxOptional = max(maxOptional, row.optionalSeries())
 	}
-	if limit := max(1, budget/perGroup, e.options.MaxSeries/(perGroup+maxOptional)); len(groups) > limit {
-		left.groups = len(groups) - limit
-		idle := func(g groupRow) int {
-			if g.lag == nil || *g.lag > 0 || len(g.described.Members) > 0 {
-				return 0
-			}
-			return 1
-		}
-		slices.SortStableFunc(groups, func(a, b groupRow) int {
-			return cmp.Or(cmp.Compare(idle(a), idle(b)), cmp.Compare(b.known(), a.known()))
-		})
-		groups = groups[:limit]
-		slices.SortFunc(groups, func(a, b groupRow) int { return strings.Compare(a.name, b.name) })
-	}
-	var partitions []partitionRow
+	return groups
+}
+
+// partitionRows returns the sorted partitions of the groups that may be exported.
+func partitionRows(groups []groupRow, omitted *omissions) (partitions []partitionRow) {
 	for _, g := range groups {
 		keys := slices.AppendSeq(slices.Collect(maps.Keys(g.partitions)), maps.Keys(g.stalls))
 		slices.SortFunc(keys, partitionKey.Compare)
 		for _, key := range slices.Compact(keys) {
 			if !canBeLabel(key.Topic) {
-				left.names++
+				omitted.names++
 				continue
 			}
 			partitions = append(partitions, partitionRow{g.name, key, g.partitions[key], g.stalls[key]})
 		}
 	}
-	if limit := max(0, budget-perGroup*len(groups)) / perPartition; len(partitions) > limit {
-		left.partitions = len(partitions) - limit
-		slices.SortStableFunc(partitions, func(a, b partitionRow) int { return cmp.Compare(b.rank(), a.rank()) })
-		partitions = partitions[:limit]
-		slices.SortFunc(partitions, func(a, b partitionRow) int {
-			return cmp.Or(strings.Compare(a.group, b.group), a.Compare(b.partitionKey))
-		})
+	return partitions
+}
+
+// topGroups returns the n groups with the most lag, sorted by name. Empty groups without lag are dropped first.
+func topGroups(groups []groupRow, n int) []groupRow {
+	idle := func(g groupRow) int {
+		if g.lag == nil || *g.lag > 0 || len(g.described.Members) > 0 {
+			return 0
+		}
+		return 1
 	}
-	return groups, partitions, left
+	slices.SortStableFunc(groups, func(a, b groupRow) int {
+		return cmp.Or(cmp.Compare(idle(a), idle(b)), cmp.Compare(b.known(), a.known()))
+	})
+	groups = groups[:n]
+	slices.SortFunc(groups, func(a, b groupRow) int { return strings.Compare(a.name, b.name) })
+	return groups
+}
+
+// topPartitions returns the n partitions with the highest rank, sorted by group and partition.
+func topPartitions(partitions []partitionRow, n int) []partitionRow {
+	slices.SortStableFunc(partitions, func(a, b partitionRow) int { return cmp.Compare(b.rank(), a.rank()) })
+	partitions = partitions[:n]
+	slices.SortFunc(partitions, func(a, b partitionRow) int {
+		return cmp.Or(strings.Compare(a.group, b.group), a.Compare(b.partitionKey))
+	})
+	return partitions
 }
 
 // renderPolls writes the metrics about the exporter's own polling.
-func (e *Exporter) renderPolls(t *text, left omitted) {
+func (e *Exporter) renderPolls(t *text, omitted omissions) {
 	t.metric("groupkit_look_timestamp_seconds", gauge, "Start time of the last poll of the groups to which the cluster responded. 0 before the first.")
 	t.sample(seconds(e.goodAt))
 
@@ -150,10 +184,10 @@ func (e *Exporter) renderPolls(t *text, left omitted) {
 	}
 
 	t.metric("groupkit_left_out", gauge, "Groups and partitions that have no series, because of the series limit, because their names are not valid in Prometheus, or because they are excluded.")
-	t.sample(float64(left.groups), "what", "groups")
-	t.sample(float64(left.partitions), "what", "partitions")
-	t.sample(float64(left.names), "what", "names")
-	t.sample(float64(left.excluded), "what", "excluded")
+	t.sample(float64(omitted.groups), "what", "groups")
+	t.sample(float64(omitted.partitions), "what", "partitions")
+	t.sample(float64(omitted.names), "what", "names")
+	t.sample(float64(omitted.excluded), "what", "excluded")
 }
 
 func (e *Exporter) renderGroups(t *text, groups []groupRow, now time.Time) {
