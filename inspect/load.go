@@ -73,19 +73,19 @@ func addLoad(group *Group, commits map[string]map[int32]rpc.CommittedOffset, now
 	reporting := false
 	for i := range group.Lag.Partitions {
 		row := &group.Lag.Partitions[i]
-		metadata := commits[row.Topic][row.Partition].LoadNote
+		metadata := commits[row.Topic][row.Partition].LoadMetadata
 		if metadata == "" || row.Committed == nil || row.Unsubscribed {
 			continue
 		}
-		note, ok := memberbytes.ReadLoad(metadata)
-		if !ok || note.Cost == 0 {
+		load, ok := metadata.Load()
+		if !ok || load.Cost == 0 {
 			continue
 		}
-		writer, _ := memberbytes.ReadFence(metadata)
-		reports = append(reports, report{note, row, writer})
-		reporting = reporting || now.Sub(note.At).Abs() <= staleLoad
-		if !note.Inherited && !note.At.Before(newest[writer].At) {
-			newest[writer] = note
+		writer, _ := metadata.Fence()
+		reports = append(reports, report{load, row, writer})
+		reporting = reporting || now.Sub(load.At).Abs() <= staleLoad
+		if !load.Inherited && !load.At.Before(newest[writer].At) {
+			newest[writer] = load
 		}
 	}
 	for i := range group.Members {
@@ -104,13 +104,13 @@ func addLoad(group *Group, commits map[string]map[int32]rpc.CommittedOffset, now
 }
 
 // partitionLoad converts a report. lag is nil if it is unknown.
-func partitionLoad(note memberbytes.Load, lag *int64, now time.Time) *PartitionLoad {
-	age := max(now.Sub(note.At), 0)
+func partitionLoad(load memberbytes.Load, lag *int64, now time.Time) *PartitionLoad {
+	age := max(now.Sub(load.At), 0)
 	stale := age > staleLoad
 	if stale && lag != nil { // every record that has arrived since is still waiting
-		note.Rate = min(note.Rate, float64(*lag)/age.Seconds())
+		load.Rate = min(load.Rate, float64(*lag)/age.Seconds())
 	}
-	return &PartitionLoad{Rate: note.Rate, Cost: note.Cost, Demand: note.Demand(), Age: watch.Millis(age), Stale: stale, Keyed: note.Keyed}
+	return &PartitionLoad{Rate: load.Rate, Cost: load.Cost, Demand: load.Demand(), Age: watch.Millis(age), Stale: stale, Keyed: load.Keyed}
 }
 
 // addMemberLoads sums the load of each member's partitions. newest has the members' latest reports by ID.
@@ -138,8 +138,8 @@ func addMemberLoads(group *Group, newest map[string]memberbytes.Load) {
 			continue
 		}
 		m.Load = new(sums[m.ID])
-		if note := newest[m.ID]; note.Limit == memberbytes.KnownLimit {
-			m.Load.Capacity, m.Load.Utilization = new(note.Slots), new(m.Load.Demand/note.Slots)
+		if load := newest[m.ID]; load.Limit == memberbytes.KnownLimit {
+			m.Load.Capacity, m.Load.Utilization = new(load.Slots), new(m.Load.Demand/load.Slots)
 		}
 	}
 }

@@ -18,7 +18,7 @@ func loadOf(metadata ...string) Group {
 	group := Group{Members: []Member{{ID: "a", Assigned: []TopicPartitions{}}}, Lag: &GroupLag{}}
 	commits := map[int32]rpc.CommittedOffset{}
 	for p, text := range metadata {
-		commits[int32(p)] = rpc.CommittedOffset{LoadNote: text}
+		commits[int32(p)] = rpc.CommittedOffset{LoadMetadata: memberbytes.OffsetMetadata(text)}
 		group.Lag.Partitions = append(group.Lag.Partitions, PartitionLag{Topic: "t", Partition: int32(p), Member: new("a"), Committed: new(int64(1)), Lag: new(int64(120))})
 	}
 	addLoad(&group, map[string]map[int32]rpc.CommittedOffset{"t": commits}, loadTime)
@@ -31,7 +31,7 @@ func loadReport(writer string, age time.Duration, change func(*memberbytes.Load)
 	if change != nil {
 		change(&load)
 	}
-	return writer + memberbytes.FenceNote + "1" + load.Note()
+	return string(memberbytes.OffsetMetadata(writer).WithFence(1).WithLoad(load))
 }
 
 func summarizeLoad(g Group) string {
@@ -62,7 +62,7 @@ func TestLoadFromCommitMetadata(t *testing.T) {
 		"no reports": {[]string{"", "a"}, "none, none; null"},
 		"measured":   {[]string{own, own}, "1 3s, 1 3s; {demand:2,unmeasured:0,inherited:0,capacity:2,utilization:1}"},
 		"missing, invalid and without a cost": {
-			[]string{own, "", "a" + memberbytes.LoadNote + "!", loadReport("a", 0, func(l *memberbytes.Load) { l.Cost = 0 })},
+			[]string{own, "", "a groupkit.load=!", loadReport("a", 0, func(l *memberbytes.Load) { l.Cost = 0 })},
 			"1 3s, none, none, none; {demand:1,unmeasured:3,inherited:0,capacity:2,utilization:0.5}"},
 		"the newest report has no known limit": {
 			[]string{loadReport("a", 0, func(l *memberbytes.Load) { l.Limit = memberbytes.SuspectedLimit }), own},

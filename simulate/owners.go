@@ -116,7 +116,7 @@ func (l *ownerLedger) committed(resource, host, metadata string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	overlaps := func(other string) bool { return l.allows(resource, host, other) }
-	l.storedOf(resource).commit(host, memberbytes.ReadOwner(metadata), overlaps)
+	l.storedOf(resource).commit(host, memberbytes.OffsetMetadata(metadata).Owner(), overlaps)
 }
 
 // storedOf returns the entry of a resource; l.mu is held.

@@ -65,7 +65,7 @@ func TestATokenThatWasOvertaken(t *testing.T) {
 		await(t, "a lower token overwrites that of the handler", func() (bool, string) {
 			time.Sleep(time.Second)
 			offsets, _ := kadm.NewClient(admin).FetchOffsets(t.Context(), "g")
-			stored, handlers := memberbytes.ReadOwner(offsets["t"][0].Metadata), c.owners.of("a")
+			stored, handlers := memberbytes.OffsetMetadata(offsets["t"][0].Metadata).Owner(), c.owners.of("a")
 			return len(handlers) > 0 && stored < handlers[len(handlers)-1].Token, fmt.Sprint(stored, handlers)
 		})
 		time.Sleep(35 * time.Second)
@@ -87,7 +87,7 @@ func TestFencingTokenThatWasOverwrittenIsReplacedAfterStaleToken(t *testing.T) {
 		ahead := time.Now().Add(24 * time.Hour).UnixMicro()
 		commitEarlierToken := func() {
 			var offsets kadm.Offsets
-			offsets.Add(kadm.Offset{Topic: "t", LeaderEpoch: -1, Metadata: fmt.Sprint("earlier", memberbytes.OwnerNote, ahead)})
+			offsets.Add(kadm.Offset{Topic: "t", LeaderEpoch: -1, Metadata: string(memberbytes.OffsetMetadata("earlier").WithOwner(ahead))})
 			if err := kadm.NewClient(earlier).CommitAllOffsets(t.Context(), "g", offsets); err != nil {
 				t.Fatal(err)
 			}

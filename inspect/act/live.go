@@ -94,7 +94,7 @@ func (a *Actor) pausable(ctx context.Context, plan *Reset) (p *pauser, why strin
 		if len(now.Members) == 0 {
 			return nil, "", nil
 		}
-		// The rebalance may be that of another reset. Its note lasts only until the members commit
+		// The rebalance may be that of another reset. Its mark lasts only until the members commit
 		// again, so look for it now. The check during the pause reports any error.
 		if committed, err := a.commits(ctx, group); err == nil && movedByOther(plan, committed, "") {
 			return nil, otherReset, nil
@@ -115,8 +115,8 @@ const otherReset = "another live reset is running, or has just finished; check t
 // partitions since the plan was made.
 func movedByOther(plan *Reset, committed map[predict.TopicPartition]Commit, own string) bool {
 	return slices.ContainsFunc(plan.Partitions, func(row PartitionReset) bool {
-		id := memberbytes.ReadMoved(committed[row.TopicPartition].Metadata)
-		return id != "" && id != own && (row.From == nil || id != memberbytes.ReadMoved(row.From.Metadata))
+		id := committed[row.TopicPartition].metadata().Moved()
+		return id != "" && id != own && (row.From == nil || id != row.From.metadata().Moved())
 	})
 }
 
@@ -276,11 +276,11 @@ func (r *liveReset) move(ctx context.Context) error {
 	for i := range reset.Partitions {
 		if row := &reset.Partitions[i]; row.To != nil {
 			to := *row.To
+			metadata := to.metadata()
 			if now, ok := committed[row.TopicPartition]; ok {
-				to.Metadata = memberbytes.RestoreNotes(to.Metadata, now.Metadata, fence)
+				metadata = metadata.Restore(now.metadata(), fence)
 			}
-			to.Metadata = memberbytes.WithoutTopicID(to.Metadata)
-			to.Metadata = memberbytes.MarkMoved(to.Metadata, r.id)
+			to.Metadata = string(metadata.WithoutTopicID().MarkMoved(r.id))
 			row.To = &to
 		}
 	}

@@ -95,6 +95,8 @@ type Commit struct {
 	Metadata    string `json:"metadata"`
 }
 
+func (c Commit) metadata() memberbytes.OffsetMetadata { return memberbytes.OffsetMetadata(c.Metadata) }
+
 // PlanReset plans an offset reset for the given partitions, without changing anything.
 // [predict.AllPartitions] selects all partitions of a topic. If you name the partitions, the group
 // need not exist yet.
@@ -184,8 +186,8 @@ func (a *Actor) PlanReset(ctx context.Context, group string, position Position, 
 // aim sets the target, and returns the result of clamp.
 func (p *PartitionReset) aim(offset int64) []inspect.Problem {
 	p.To = &Commit{Offset: offset, LeaderEpoch: -1}
-	if p.From != nil && memberbytes.HasNotes(p.From.Metadata) {
-		p.To.Metadata = memberbytes.WithoutTopicID(p.From.Metadata) // other clients' metadata describes the old offset, and is dropped
+	if p.From != nil && p.From.metadata().HasEntries() {
+		p.To.Metadata = string(p.From.metadata().WithoutTopicID()) // other clients' metadata describes the old offset, and is dropped
 	}
 	return p.clamp()
 }
@@ -198,7 +200,7 @@ func (p *PartitionReset) clamp() []inspect.Problem {
 	}
 	wanted := *p.To
 	p.To = &Commit{Offset: min(max(wanted.Offset, p.Start), p.End), LeaderEpoch: -1}
-	if memberbytes.HasNotes(wanted.Metadata) {
+	if wanted.metadata().HasEntries() {
 		p.To.Metadata = wanted.Metadata
 	}
 	return []inspect.Problem{{

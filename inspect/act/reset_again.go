@@ -7,7 +7,6 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/inspect/problem"
-	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
 // CodeTopicRecreated means that a topic was deleted and created again since its offsets were saved.
@@ -138,12 +137,9 @@ func (a *Actor) planCommits(ctx context.Context, cluster *string, group string, 
 	for _, was := range wanted {
 		row := PartitionReset{TopicPartition: was.TopicPartition, From: offsetIn(committed, was.TopicPartition)}
 		if was.To != nil {
-			to, now := *was.To, ""
-			if row.From != nil {
-				now = row.From.Metadata
-			}
-			to.Metadata = memberbytes.RestoreNotes(to.Metadata, now, fence)
-			to.Metadata = memberbytes.WithoutTopicID(to.Metadata)
+			to := *was.To
+			restored := to.metadata().Restore(committed[was.TopicPartition].metadata(), fence)
+			to.Metadata = string(restored.WithoutTopicID())
 			row.To = &to
 		}
 		if _, err := logs.find(&row, ToEnd()); err != nil {
@@ -163,7 +159,7 @@ func (a *Actor) planCommits(ctx context.Context, cluster *string, group string, 
 // highestFence returns the group's highest fencing token, which a reset must not lower.
 func highestFence(committed map[predict.TopicPartition]Commit) (fence int64) {
 	for _, commit := range committed {
-		_, token := memberbytes.ReadFence(commit.Metadata)
+		_, token := commit.metadata().Fence()
 		fence = max(fence, token)
 	}
 	return fence

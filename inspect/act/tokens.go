@@ -42,13 +42,13 @@ type sourceTokens struct {
 }
 
 // copyTo raises the tokens in the target of row. Members then count on from them, as they do after a
-// protocol switch. The source's other notes describe its own members and commits, and are not copied.
+// protocol switch. The source's other entries describe its own members and commits, and are not copied.
 func (s sourceTokens) copyTo(row *PartitionReset) {
-	var owner string
-	if token := memberbytes.ReadOwner(s.commits[row.TopicPartition].Metadata); token > 0 {
-		owner = fmt.Sprint(memberbytes.OwnerNote, token)
+	var owner memberbytes.OffsetMetadata
+	if token := s.commits[row.TopicPartition].metadata().Owner(); token > 0 {
+		owner = owner.WithOwner(token)
 	}
 	if owner != "" || s.leader > 0 {
-		row.To.Metadata = memberbytes.RestoreNotes(row.To.Metadata, owner, s.leader)
+		row.To.Metadata = string(row.To.metadata().Restore(owner, s.leader))
 	}
 }

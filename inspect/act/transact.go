@@ -25,7 +25,7 @@ const CodeTransacted inspect.Code = "TRANSACTED"
 
 func usesRunPartitions(committed map[predict.TopicPartition]Commit) bool {
 	for _, commit := range committed {
-		if memberbytes.ReadOwner(commit.Metadata) > 0 {
+		if commit.metadata().Owner() > 0 {
 			return true
 		}
 	}
@@ -87,7 +87,7 @@ func (a *Actor) transactedAhead(ctx context.Context, group string, committed map
 		if end.Err != nil {
 			return nil, end.Err
 		}
-		origin := memberbytes.TopicOffset{Cluster: metadata.Cluster, TopicID: metadata.Topics[o.Topic].ID, Offset: o.At}.Origin(o.Metadata)
+		origin := memberbytes.OffsetMetadata(o.Metadata).Origin(memberbytes.TopicOffset{Cluster: metadata.Cluster, TopicID: metadata.Topics[o.Topic].ID, Offset: o.At})
 		if exists && o.At <= end.Offset && origin != memberbytes.ForeignOrigin {
 			ahead[predict.TopicPartition{Topic: o.Topic, Partition: o.Partition}] = o.At
 		}

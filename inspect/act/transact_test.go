@@ -96,8 +96,8 @@ func TestToGroupCopiesTheOffsetThatTransactionsResumeFrom(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		noteOf := func(cluster string) string {
-			return memberbytes.TopicOffset{Cluster: cluster, TopicID: metadata.Topics["orders"].ID, Offset: 4}.Note()
+		entryOf := func(cluster string) string {
+			return string(memberbytes.OffsetMetadata("").WithTopicID(memberbytes.TopicOffset{Cluster: cluster, TopicID: metadata.Topics["orders"].ID, Offset: 4}))
 		}
 		commitWithMetadata(t, client, "orders", 0, 2, "m groupkit.owner=70")
 		for name, c := range map[string]struct {
@@ -105,10 +105,10 @@ func TestToGroupCopiesTheOffsetThatTransactionsResumeFrom(t *testing.T) {
 			note   string
 			want   int64
 		}{
-			"higher":             {4, noteOf(metadata.Cluster), 4},
+			"higher":             {4, entryOf(metadata.Cluster), 4},
 			"without a note":     {4, "", 4},
 			"lower":              {1, "", 2},
-			"of another cluster": {4, noteOf("other"), 2},
+			"of another cluster": {4, entryOf("other"), 2},
 			"past the log end":   {5000, "", 2},
 		} {
 			var stored kadm.Offsets

@@ -39,15 +39,16 @@ func FuzzMoved(f *testing.F) {
 	f.Add("a groupkit.fence=7 groupkit.owner=9 groupkit.partitions=2", "ABCD2345")
 	f.Add("a groupkit.moved=OLD", "NEW")
 	f.Add("written by another client", "ABCD2345")
-	f.Fuzz(func(t *testing.T, metadata, id string) {
+	f.Fuzz(func(t *testing.T, text, id string) {
 		if strings.Contains(id, " ") {
 			t.Skip("an ID has no spaces")
 		}
-		marked := MarkMoved(metadata, id)
-		if got := ReadMoved(marked); got != id {
+		metadata := OffsetMetadata(text)
+		marked := metadata.MarkMoved(id)
+		if got := marked.Moved(); got != id {
 			t.Errorf("got the ID %q from %q, want %q", got, marked, id)
 		}
-		if got, want := ReadOwner(marked), ReadOwner(metadata); got < want {
+		if got, want := marked.Owner(), metadata.Owner(); got < want {
 			t.Errorf("got the owner's token %d from %q, want at least %d", got, marked, want)
 		}
 	})

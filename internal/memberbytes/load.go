@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// LoadNote precedes the load that a member with AutoBalance measured for a partition. Its value is
-// unpadded URL-safe base64 of:
+// The value of the load entry is unpadded URL-safe base64 of:
 //
 //	version  uint8   1
 //	flags    uint8   Limit in bits 0 and 1, then Keyed, Failing and Inherited
@@ -24,8 +23,6 @@ import (
 // (logarithmic).
 //
 // Readers ignore other versions, unknown flags and further bytes.
-const LoadNote = commitNote + loadKey
-
 const (
 	loadVersion = 1
 	loadSize    = 13
@@ -51,9 +48,9 @@ const (
 	KnownLimit
 )
 
-// A Load is what the owner of a partition measured.
+// A Load is what the owner of a partition measured for AutoBalance.
 type Load struct {
-	At    time.Time // by the owner's clock. A partition without new records keeps its last note.
+	At    time.Time // by the owner's clock. A partition without new records keeps its last entry.
 	Rate  float64   // offsets appended per second; 0 if unknown
 	Cost  float64   // handler seconds per offset; 0 if unknown
 	Error float64   // the standard error of Cost, as a fraction of it
@@ -89,8 +86,10 @@ type Sizing struct {
 // Demand returns the handler seconds that the partition needs per second.
 func (l Load) Demand() float64 { return l.Rate * l.Cost }
 
-// Note returns l as a note to append to offset metadata, before any [PartitionsNote].
-func (l Load) Note() string {
+// WithLoad adds the load.
+func (m OffsetMetadata) WithLoad(l Load) OffsetMetadata { return m.with(keys.load, l.encode()) }
+
+func (l Load) encode() string {
 	flags := byte(l.Limit) & limitMask
 	if l.Keyed {
 		flags |= flagKeyed
@@ -118,14 +117,15 @@ func (l Load) Note() string {
 			data = binary.BigEndian.AppendUint16(data, packNumber(s.FloorRate))
 		}
 	}
-	return LoadNote + base64.RawURLEncoding.EncodeToString(data)
+	return base64.RawURLEncoding.EncodeToString(data)
 }
 
-// ReadLoad returns the load in offset metadata, or false if it is missing or invalid. All numbers are
-// finite and not negative. [ReadFence] returns the member that wrote it.
-func ReadLoad(metadata string) (Load, bool) {
-	_, rest, _ := strings.Cut(metadata, LoadNote)
-	text, _, _ := strings.Cut(rest, " ")
+// HasLoad reports whether m has a load entry, even one that this version cannot read.
+func (m OffsetMetadata) HasLoad() bool { return strings.Contains(string(m), keys.load) }
+
+// Load returns the load, or false if it is missing or invalid. All numbers are finite and not negative.
+func (m OffsetMetadata) Load() (Load, bool) {
+	text := m.value(keys.load)
 	if len(text) > maxLoadText {
 		return Load{}, false
 	}

@@ -8,13 +8,11 @@ import (
 	"strings"
 )
 
-// The notes in this file describe the committed offset itself. Tools copy metadata to other offsets and
-// clusters, so each note applies only to the offset that it was written for. Their keys sort between
-// FenceNote, which must follow the member ID, and PartitionsNote; see RestoreNotes.
-const (
-	idNote      = commitNote + "id="
-	markersNote = commitNote + "markers="
-)
+// The entries in this file describe the committed offset itself. Tools copy metadata to other offsets and
+// clusters, so each entry applies only to the offset that it was written for.
+
+// TransactSuffix follows a group's ID in the ID of the group that holds the offsets of its transactions.
+const TransactSuffix = ".transact"
 
 // A TopicOffset is an offset in one topic of one cluster.
 type TopicOffset struct {
@@ -28,57 +26,85 @@ func (o TopicOffset) checksums() (place, topic string) {
 	sum := func(data []byte) string {
 		return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(nil, crc32.ChecksumIEEE(data)))
 	}
-	return sum(binary.BigEndian.AppendUint64([]byte(o.Cluster), uint64(o.Offset))), sum(o.TopicID[:])
+	id := o.TopicID // a slice of the field would move all of o to the heap
+	return sum(binary.BigEndian.AppendUint64([]byte(o.Cluster), uint64(o.Offset))), sum(id[:])
 }
 
-// Note returns the note that ties a commit to the topic ID, or "" if that is unknown.
-func (o TopicOffset) Note() string {
+// WithTopicID ties a commit of o to its topic ID, unless that is unknown.
+func (m OffsetMetadata) WithTopicID(o TopicOffset) OffsetMetadata {
 	if o.TopicID == [16]byte{} {
-		return ""
+		return m
 	}
 	place, topic := o.checksums()
-	return idNote + place + topic
+	return m.with(keys.id, place+topic)
 }
 
-// Contradicts reports whether a member committed this offset in this cluster for another topic ID.
-func (o TopicOffset) Contradicts(metadata string) bool {
+// WithoutTopicID removes the topic ID. A reset chooses an offset in the topic as it is now, and members
+// would discard that offset if its entry named an earlier topic.
+func (m OffsetMetadata) WithoutTopicID() OffsetMetadata {
+	return OffsetMetadata(strings.Replace(string(m), keys.id+m.value(keys.id), "", 1))
+}
+
+// Contradicts reports whether a member committed the offset of o in its cluster for another topic ID.
+func (m OffsetMetadata) Contradicts(o TopicOffset) bool {
 	place, topic := o.checksums()
-	noted, applies := strings.CutPrefix(readNote(metadata, idNote), place)
-	return applies && len(noted) == len(topic) && noted != topic
+	stored, applies := strings.CutPrefix(m.value(keys.id), place)
+	return applies && len(stored) == len(topic) && stored != topic
 }
 
-// WithoutTopicID removes the note of [TopicOffset.Note] from offset metadata. A reset chooses an offset
-// in the topic as it is now, and members would discard that offset if its note named an earlier topic.
-func WithoutTopicID(metadata string) string {
-	return strings.Replace(metadata, idNote+readNote(metadata, idNote), "", 1)
+// An Origin says where an offset in a group with [TransactSuffix] comes from. Any tool can write to that group.
+type Origin int
+
+const (
+	// UnknownOrigin is an offset without a topic ID: a tool set it, or the brokers have no topic IDs. It is
+	// trusted unless it is past the log end.
+	UnknownOrigin Origin = iota
+	// LocalOrigin is an offset that a transaction committed for this topic in this cluster.
+	LocalOrigin
+	// ForeignOrigin is an offset whose entry was written for another cluster, topic ID or offset.
+	ForeignOrigin
+)
+
+// Origin returns the origin of o, which is stored with m.
+func (m OffsetMetadata) Origin(o TopicOffset) Origin {
+	value := m.value(keys.id)
+	for _, cluster := range []string{o.Cluster, ""} { // the writer may not have known the cluster's ID
+		place, topic := TopicOffset{Cluster: cluster, TopicID: o.TopicID, Offset: o.Offset}.checksums()
+		stored, applies := strings.CutPrefix(value, place)
+		if !applies {
+			continue
+		}
+		if stored == topic || o.TopicID == [16]byte{} {
+			return LocalOrigin
+		}
+		return ForeignOrigin
+	}
+	if value == "" || o.Cluster == "" {
+		return UnknownOrigin
+	}
+	return ForeignOrigin
 }
 
 // Passed is a range of offsets without records for the handler, such as transaction markers. To is exclusive.
 type Passed struct{ From, To int64 }
-
-// Note returns the note for a commit of offset, or "" unless the range ends there.
-func (p Passed) Note(offset int64) string {
-	if !p.Leads(p.From, offset) {
-		return ""
-	}
-	return fmt.Sprintf("%s%d-%d", markersNote, p.From, p.To)
-}
 
 // Leads reports whether the range ends at to, and includes from.
 func (p Passed) Leads(from, to int64) bool {
 	return 0 <= p.From && p.From <= from && from < to && to == p.To
 }
 
-// ReadPassed returns the range in offset metadata. It is empty if the note is missing or invalid.
-func ReadPassed(metadata string) (p Passed) {
-	if _, err := fmt.Sscanf(readNote(metadata, markersNote), "%d-%d", &p.From, &p.To); err != nil {
+// WithMarkers adds the range to a commit of offset, if the range ends there.
+func (m OffsetMetadata) WithMarkers(p Passed, offset int64) OffsetMetadata {
+	if !p.Leads(p.From, offset) {
+		return m
+	}
+	return m.with(keys.markers, fmt.Sprintf("%d-%d", p.From, p.To))
+}
+
+// Markers returns the range, which is empty if it is missing or invalid. It applies only if To is the committed offset.
+func (m OffsetMetadata) Markers() (p Passed) {
+	if _, err := fmt.Sscanf(m.value(keys.markers), "%d-%d", &p.From, &p.To); err != nil {
 		return Passed{}
 	}
 	return p
-}
-
-func readNote(metadata, note string) string {
-	_, rest, _ := strings.Cut(metadata, note)
-	value, _, _ := strings.Cut(rest, " ")
-	return value
 }

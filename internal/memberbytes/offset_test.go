@@ -1,72 +1,80 @@
 package memberbytes
 
-import (
-	"strings"
-	"testing"
-)
+import "testing"
 
 var committed = TopicOffset{Cluster: "c", TopicID: [16]byte{1}, Offset: 11}
 
-func TestANoteContradictsOnlyAnotherTopicID(t *testing.T) {
-	metadata := "m" + committed.Note() + PartitionsNote + "2"
+func TestAnEntryContradictsOnlyAnotherTopicID(t *testing.T) {
+	metadata := OffsetMetadata("m").WithTopicID(committed).WithPartitions(2)
 	for name, c := range map[string]struct {
 		at       TopicOffset
-		metadata string
+		metadata OffsetMetadata
 		want     bool
 	}{
 		"the same topic":     {committed, metadata, false},
 		"a recreated topic":  {TopicOffset{"c", [16]byte{2}, 11}, metadata, true},
 		"a reset since":      {TopicOffset{"c", [16]byte{2}, 5}, metadata, false},
 		"a mirrored cluster": {TopicOffset{"d", [16]byte{2}, 11}, metadata, false},
-		"no note":            {committed, "m groupkit.fence=7", false},
-		"no ID when written": {committed, TopicOffset{Cluster: "c", Offset: 11}.Note(), false},
-		"a truncated note":   {TopicOffset{"c", [16]byte{2}, 11}, committed.Note()[:22], false},
+		"no entry":           {committed, "m groupkit.fence=7", false},
+		"no ID when written": {committed, empty.WithTopicID(TopicOffset{Cluster: "c", Offset: 11}), false},
+		"a truncated entry":  {TopicOffset{"c", [16]byte{2}, 11}, empty.WithTopicID(committed)[:22], false},
 	} {
-		if got := c.at.Contradicts(c.metadata); got != c.want {
+		if got := c.metadata.Contradicts(c.at); got != c.want {
 			t.Errorf("%s: got %t for %q, want %t", name, got, c.metadata, c.want)
 		}
 	}
 }
 
-func TestAPassedRangeIsNotedOnlyForItsEnd(t *testing.T) {
+func TestAPassedRangeIsWrittenOnlyForItsEnd(t *testing.T) {
 	for _, c := range []struct {
 		passed Passed
-		want   string
+		want   OffsetMetadata
 	}{{Passed{10, 11}, " groupkit.markers=10-11"}, {Passed{0, 11}, " groupkit.markers=0-11"}, {Passed{11, 11}, ""}, {Passed{9, 10}, ""}, {Passed{10, 12}, ""}, {Passed{-1, 11}, ""}} {
-		if got := c.passed.Note(11); got != c.want {
+		if got := empty.WithMarkers(c.passed, 11); got != c.want {
 			t.Errorf("%+v: got %q, want %q", c.passed, got, c.want)
 		}
 	}
 }
 
-// Released members read a token up to the next space, and the partition count up to the end. They and
-// groupctl rewrite metadata with its notes sorted by key.
-func TestReleasedMembersReadPastTheOffsetNotes(t *testing.T) {
-	written := "m" + FenceNote + "7" + OwnerNote + "9" + Passed{10, 11}.Note(11) + committed.Note() + PartitionsNote + "2"
-	if want := "m groupkit.fence=7 groupkit.owner=9 groupkit.markers=10-11 groupkit.id=FDVwRwQtPaxA groupkit.partitions=2"; written != want {
-		t.Errorf("got %q, want %q", written, want)
-	}
-	for _, metadata := range []string{written, RestoreNotes("m", written, 7), MarkMoved(written, "ID")} {
-		member, fence := ReadFence(metadata)
-		_, count, _ := strings.Cut(metadata, PartitionsNote)
-		if member != "m" || fence != 7 || ReadOwner(metadata) != 9 || count != "2" || ReadPassed(metadata) != (Passed{10, 11}) || !strings.Contains(metadata, committed.Note()) {
-			t.Errorf("got %q, want the notes of %q, with the partition count last", metadata, written)
-		}
-	}
-}
-
-// Notes in any metadata mean the same after they are written again.
-func FuzzOffsetNotes(f *testing.F) {
-	f.Add("m groupkit.markers=10-11"+committed.Note(), int64(11))
+// Entries in any metadata mean the same after they are written again.
+func FuzzOffsetEntries(f *testing.F) {
+	f.Add("m groupkit.markers=10-11 groupkit.id=FDVwRwQtPaxA", int64(11))
 	f.Add("m groupkit.markers=-3-x groupkit.id=", int64(0))
-	f.Fuzz(func(t *testing.T, metadata string, offset int64) {
-		passed := ReadPassed(metadata)
-		if note := passed.Note(offset); note != "" && ReadPassed(note) != passed {
-			t.Errorf("got %+v from %q, want %+v", ReadPassed(note), note, passed)
+	f.Fuzz(func(t *testing.T, text string, offset int64) {
+		metadata := OffsetMetadata(text)
+		passed := metadata.Markers()
+		if written := empty.WithMarkers(passed, offset); written != "" && written.Markers() != passed {
+			t.Errorf("got %+v from %q, want %+v", written.Markers(), written, passed)
 		}
 		at := TopicOffset{Cluster: "c", TopicID: committed.TopicID, Offset: offset}
-		if at.Contradicts(at.Note() + " " + metadata) {
-			t.Errorf("got a contradiction between %+v and its own note, want none", at)
+		if written := empty.WithTopicID(at) + " " + metadata; written.Contradicts(at) {
+			t.Errorf("got a contradiction between %+v and its own entry, want none", at)
 		}
 	})
+}
+
+func TestOriginOfReleasedEntries(t *testing.T) {
+	const (
+		entry          = " groupkit.id=M3UU6gQtPaxA" // of the offset 7 in the cluster "a"
+		withoutCluster = " groupkit.id=-0ZKygQtPaxA"
+	)
+	topic := [16]byte{1}
+	for name, c := range map[string]struct {
+		at       TopicOffset
+		metadata OffsetMetadata
+		want     Origin
+	}{
+		"unchanged":                    {TopicOffset{"a", topic, 7}, entry, LocalOrigin},
+		"the writer had no cluster ID": {TopicOffset{"a", topic, 7}, withoutCluster, LocalOrigin},
+		"the reader has no topic ID":   {TopicOffset{"a", [16]byte{}, 7}, entry, LocalOrigin},
+		"the reader has no cluster ID": {TopicOffset{"", topic, 7}, entry, UnknownOrigin},
+		"no entry":                     {TopicOffset{"a", topic, 7}, "", UnknownOrigin},
+		"another cluster":              {TopicOffset{"b", topic, 7}, entry, ForeignOrigin},
+		"a translated offset":          {TopicOffset{"a", topic, 8}, entry, ForeignOrigin},
+		"a recreated topic":            {TopicOffset{"a", [16]byte{2}, 7}, entry, ForeignOrigin},
+	} {
+		if got := c.metadata.Origin(c.at); got != c.want {
+			t.Errorf("%s: got the origin %d, want %d", name, got, c.want)
+		}
+	}
 }

@@ -90,7 +90,7 @@ func TestAutoBalanceRelievesASlowMember(t *testing.T) {
 	}
 }
 
-func TestALoadNoteNeverFailsACommit(t *testing.T) {
+func TestALoadEntryNeverFailsACommit(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, k *membertest.Kafka) {
 		k.CreateTopic("t", 1)
 		rejected := make(chan struct{}, 100)
@@ -98,7 +98,7 @@ func TestALoadNoteNeverFailsACommit(t *testing.T) {
 			k.Fake().KeepControl()
 			req := r.(*kmsg.OffsetCommitRequest)
 			topic := req.Topics[0]
-			if _, noted := memberbytes.ReadLoad(*topic.Partitions[0].Metadata); !noted {
+			if _, noted := memberbytes.OffsetMetadata(*topic.Partitions[0].Metadata).Load(); !noted {
 				return nil, nil, false
 			}
 			rejected <- struct{}{}

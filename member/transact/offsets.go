@@ -53,7 +53,7 @@ func (s *offsetStore) load(ctx context.Context, client *kgo.Client) (position, e
 	if err != nil || stored.Offset < 0 {
 		return noPosition, s.checkDeleted(ctx, client, err)
 	}
-	switch s.at(stored.Offset).Origin(metadata) {
+	switch metadata.Origin(s.at(stored.Offset)) {
 	case memberbytes.LocalOrigin: // if the log was truncated since, its epoch shows which records are new
 		return stored, nil
 	case memberbytes.ForeignOrigin:
@@ -74,7 +74,7 @@ func (s *offsetStore) load(ctx context.Context, client *kgo.Client) (position, e
 }
 
 // fetch requests only its own partition, because the others have open transactions.
-func (s *offsetStore) fetch(ctx context.Context, client *kgo.Client) (_ position, metadata string, _ error) {
+func (s *offsetStore) fetch(ctx context.Context, client *kgo.Client) (position, memberbytes.OffsetMetadata, error) {
 	req := kmsg.NewPtrOffsetFetchRequest()
 	req.Group = s.group
 	req.RequireStable = true
@@ -91,9 +91,7 @@ func (s *offsetStore) fetch(ctx context.Context, client *kgo.Client) (_ position
 		return noPosition, "", errIncomplete
 	}
 	stored := resp.Topics[0].Partitions[0]
-	if stored.Metadata != nil {
-		metadata = *stored.Metadata
-	}
+	metadata := memberbytes.OffsetMetadataOf(stored.Metadata)
 	return position{Epoch: stored.LeaderEpoch, Offset: stored.Offset}, metadata, kerr.ErrorForCode(stored.ErrorCode)
 }
 
@@ -130,8 +128,8 @@ func (s *offsetStore) addGroup(ctx context.Context, client *kgo.Client) error {
 
 // save adds a position to the client's open transaction. kgo does that only for a group that it has joined.
 func (s *offsetStore) save(ctx context.Context, client *kgo.Client, coordinator kmsg.Requestor, next position) (err error) {
-	note := s.at(next.Offset).Note()
-	if note == "" && next.Offset == s.pastEnd { // without topic IDs, this commit looks the same
+	metadata := memberbytes.OffsetMetadata("").WithTopicID(s.at(next.Offset))
+	if metadata == "" && next.Offset == s.pastEnd { // without topic IDs, this commit looks the same
 		s.pastEnd = 0
 	}
 	req := kmsg.NewPtrTxnOffsetCommitRequest()
@@ -142,7 +140,7 @@ func (s *offsetStore) save(ctx context.Context, client *kgo.Client, coordinator 
 	req.TransactionalID = s.transactionalID()
 	req.Group = s.group
 	req.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: s.partition.Topic, TopicID: s.topicID, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{
-		{Partition: s.partition.Number, Offset: next.Offset, LeaderEpoch: next.Epoch, Metadata: &note},
+		{Partition: s.partition.Number, Offset: next.Offset, LeaderEpoch: next.Epoch, Metadata: new(string(metadata))},
 	}}}
 	resp, err := req.RequestWith(ctx, coordinator)
 	if err != nil {

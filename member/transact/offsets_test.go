@@ -16,7 +16,7 @@ import (
 func TestSecondGroupIgnoresAnotherClustersOffset(t *testing.T) {
 	test(t, 1, func(t *testing.T, p *pipeline) {
 		p.send(5)
-		p.commit("g.transact", 3, memberbytes.TopicOffset{Cluster: "other", TopicID: [16]byte{1}, Offset: 3}.Note())
+		p.commit("g.transact", 3, string(memberbytes.OffsetMetadata("").WithTopicID(memberbytes.TopicOffset{Cluster: "other", TopicID: [16]byte{1}, Offset: 3})))
 		p.start(config(), forward).WaitCommitted()
 		p.expect()
 	})
@@ -68,7 +68,7 @@ func TestSecondGroupWithoutAnOffsetLetsTheResetOffsetBeCommitted(t *testing.T) {
 		p.send(5)
 		p.start(config(kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd())), forward).WaitCommitted()
 		offsets, err := p.admin().FetchOffsets(t.Context(), "g")
-		if got := offsets["in"][0]; err != nil || got.At != 5 || memberbytes.ReadOwner(got.Metadata) <= 0 {
+		if got := offsets["in"][0]; err != nil || got.At != 5 || memberbytes.OffsetMetadata(got.Metadata).Owner() <= 0 {
 			t.Errorf("got %+v and %v, want the offset 5 with a fencing token", got, err)
 		}
 	})

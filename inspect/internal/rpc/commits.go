@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,21 +16,21 @@ type CommittedOffset struct {
 	Offset int64
 	// Lag is the lag that the broker reports for a share group, or negative if it reports none.
 	Lag int64
-	// LoadNote is the commit's metadata if that has a [memberbytes.LoadNote], and otherwise empty.
-	LoadNote string
+	// LoadMetadata is the commit's metadata if that has a load, and otherwise empty.
+	LoadMetadata memberbytes.OffsetMetadata
 	// Claimed is whether a member has started the partition with RunPartitions.
 	Claimed bool
 	// Err is the partition-level error.
 	Err error
 }
 
-func isClaimed(metadata *string) bool { return metadata != nil && memberbytes.ReadOwner(*metadata) > 0 }
-
-func withLoad(metadata *string) string {
-	if metadata == nil || !strings.Contains(*metadata, memberbytes.LoadNote) {
-		return ""
+func committedOffset(offset int64, text *string, code int16) CommittedOffset {
+	metadata := memberbytes.OffsetMetadataOf(text)
+	c := CommittedOffset{Offset: offset, Lag: -1, Claimed: metadata.Owner() > 0, Err: kerr.ErrorForCode(code)}
+	if metadata.HasLoad() {
+		c.LoadMetadata = metadata
 	}
-	return *metadata
+	return c
 }
 
 // GroupCommits are the committed offsets of one group. Newer brokers identify topics by ID only.
@@ -115,7 +114,7 @@ func ReadCommits(resp *kmsg.OffsetFetchResponse, groups []string, results map[st
 		for _, t := range g.Topics {
 			of := commits.topic(t.Topic, t.TopicID)
 			for _, p := range t.Partitions {
-				of[p.Partition] = CommittedOffset{Offset: p.Offset, Lag: -1, LoadNote: withLoad(p.Metadata), Claimed: isClaimed(p.Metadata), Err: kerr.ErrorForCode(p.ErrorCode)}
+				of[p.Partition] = committedOffset(p.Offset, p.Metadata, p.ErrorCode)
 			}
 		}
 		results[g.Group] = GroupResult[*GroupCommits]{commits, kerr.ErrorForCode(g.ErrorCode)}
@@ -129,7 +128,7 @@ func commitsOfOne(resp *kmsg.OffsetFetchResponse) GroupResult[*GroupCommits] {
 	for _, t := range resp.Topics {
 		of := commits.topic(t.Topic, [16]byte{})
 		for _, p := range t.Partitions {
-			of[p.Partition] = CommittedOffset{Offset: p.Offset, Lag: -1, LoadNote: withLoad(p.Metadata), Claimed: isClaimed(p.Metadata), Err: kerr.ErrorForCode(p.ErrorCode)}
+			of[p.Partition] = committedOffset(p.Offset, p.Metadata, p.ErrorCode)
 			if err == nil && resp.Version < 2 {
 				err = kerr.ErrorForCode(p.ErrorCode) // v0 and v1 have no group-level error
 			}

@@ -3,7 +3,7 @@
 // the member's.
 //
 //	Observe: end offsets ─► rates ─┐
-//	         load notes ──► costs ─┴► member speeds ─► weights, capacities ─► Weigh
+//	       load entries ──► costs ─┴► member speeds ─► weights, capacities ─► Weigh
 //	Check: a member at risk ─► Proposal.Plan: a dry run with a gain ─► Decide ─► rebalance
 //
 // # The model
@@ -38,7 +38,7 @@
 //     or 4 minutes while a member is overloaded and no rebalance was vetoed.
 //   - A partition that reports nothing keeps its last cost, or else has its topic's mean. One
 //     whose work is deferred and unmeasured has no cost.
-//   - No note can make a weight or capacity invalid.
+//   - No entry can make a weight or capacity invalid.
 //
 // The package does no I/O, reads no clock and starts no goroutine. A Policy is safe for
 // concurrent use, and does not hold its lock while an assignor runs.

@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"github.com/groupkit/groupkit/assign"
-	"github.com/groupkit/groupkit/member/internal/meter"
+	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
 // The measurements are checked against lag. It counts only if records wait for a slot of
@@ -28,10 +28,10 @@ func (p *Policy) waits(part *partition) bool {
 // isStuck reports whether a partition has lag, and is blocked or paused. If its owner cannot say, because
 // it is of an earlier release or commits fail, only the time since its last commit can tell.
 func (p *Policy) isStuck(part *partition) bool {
-	if part.context.State == meter.Unreported || part.staleState {
+	if part.context.State == memberbytes.Unreported || part.staleState {
 		return p.observed-part.movedAt > p.commitWindow
 	}
-	return part.context.State == meter.Held && part.lag() > 0
+	return part.context.State == memberbytes.Held && part.lag() > 0
 }
 
 // CommitFailed notes that a commit of the leader has failed. The owners have the same coordinator, so they may
@@ -48,7 +48,7 @@ func (p *Policy) CommitFailed() {
 
 // backlog returns the lag beyond that of a partition that keeps up.
 func (p *Policy) backlog(part *partition) float64 {
-	if part.context.Source == meter.SinkWrites && !part.context.Saturated {
+	if part.context.Source == memberbytes.SinkWrites && !part.context.Saturated {
 		return 0 // the records wait for their batch to fill
 	}
 	return max(part.lag()-part.rate.Value()*p.usualLag, 0)

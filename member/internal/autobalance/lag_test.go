@@ -8,7 +8,6 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/memberbytes"
-	"github.com/groupkit/groupkit/member/internal/meter"
 )
 
 // Two members keep up with a load of 1.5 members, but cannot commit for 15 minutes.
@@ -21,7 +20,7 @@ func TestScaleIgnoresTheLagOfFailedCommits(t *testing.T) {
 		load := memberbytes.Load{At: scaleEpoch.Add(time.Duration(committedAt) * time.Second), Cost: 0.005, Slots: 1, Limit: memberbytes.KnownLimit}
 		samples := make([]Sample, partitions)
 		for n := range samples {
-			metadata := fmt.Sprint("m", n%2) + memberbytes.FenceNote + "1" + load.Note() + meter.Context{State: meter.Running}.Note()
+			metadata := memberbytes.OffsetMetadata(fmt.Sprint("m", n%2)).WithFence(1).WithLoad(load).WithLoadContext(memberbytes.LoadContext{State: memberbytes.Running})
 			samples[n] = Sample{End: rate * second, Committed: rate * committedAt, Metadata: metadata}
 		}
 		now := scaleEpoch.Add(time.Duration(second) * time.Second)

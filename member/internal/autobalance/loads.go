@@ -8,7 +8,6 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/memberbytes"
-	"github.com/groupkit/groupkit/member/internal/meter"
 )
 
 // measure evaluates the model in the package documentation: it turns rates and costs into a demand for each
@@ -41,18 +40,18 @@ const (
 )
 
 // unknownCold is assumed until a move has been measured.
-var unknownCold = meter.Cold{Seconds: 120, Factor: 3}
+var unknownCold = memberbytes.Cold{Seconds: 120, Factor: 3}
 
 // loads is a snapshot of the estimates for one group. It is immutable.
 type loads struct {
 	topics  map[string][]demand
 	members map[string]*memberLoad
-	mean    float64    // the group's utilization
-	total   float64    // its capacity
-	bursty  float64    // the fraction of the load that is planned for by long-term averages
-	cold    meter.Cold // of a typical move
-	watched bool       // for long enough to tell bursts from skew
-	limited bool       // a member has shown a limit on its concurrency
+	mean    float64          // the group's utilization
+	total   float64          // its capacity
+	bursty  float64          // the fraction of the load that is planned for by long-term averages
+	cold    memberbytes.Cold // of a typical move
+	watched bool             // for long enough to tell bursts from skew
+	limited bool             // a member has shown a limit on its concurrency
 }
 
 // A demand is the load of a partition, in typical members.
@@ -200,8 +199,8 @@ func (p *Policy) measureMembers(l *loads, g assign.Group, owned assign.Assignmen
 }
 
 // typicalCold returns the cold start with the median price.
-func typicalCold(topics [][]partition) meter.Cold {
-	var all []meter.Cold
+func typicalCold(topics [][]partition) memberbytes.Cold {
+	var all []memberbytes.Cold
 	for _, parts := range topics {
 		for i := range parts {
 			if cold := parts[i].context.Cold; cold.Factor >= 1 {
@@ -212,7 +211,7 @@ func typicalCold(topics [][]partition) meter.Cold {
 	if len(all) == 0 {
 		return unknownCold
 	}
-	slices.SortFunc(all, func(a, b meter.Cold) int { return cmp.Compare(a.Price(), b.Price()) })
+	slices.SortFunc(all, func(a, b memberbytes.Cold) int { return cmp.Compare(a.Price(), b.Price()) })
 	return all[len(all)/2]
 }
 
@@ -238,7 +237,7 @@ func (s *speeds) costs(topics [][]partition) (costs [][]float64, neutral float64
 	}
 	for i := range costs {
 		for n := range costs[i] {
-			if topics[i][n].context.Source != meter.Unmeasured {
+			if topics[i][n].context.Source != memberbytes.Unmeasured {
 				costs[i][n] = cmp.Or(costs[i][n], means[i], neutral)
 			}
 		}

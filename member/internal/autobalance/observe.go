@@ -6,11 +6,10 @@ import (
 
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/member/internal/estimate"
-	"github.com/groupkit/groupkit/member/internal/meter"
 )
 
 // The leader learns the model's inputs from periodic readings. A partition's rate is the growth of its end
-// offset. Its cost comes from the note that its owner writes into the commit metadata. A note also has the
+// offset. Its cost comes from the load entry that its owner writes into the commit metadata. An entry also has the
 // owner's view of the rate, which only seeds a new leader's estimate. When a partition moves, its costs
 // on the two owners form a link, which tells a slow member from an expensive partition.
 
@@ -21,15 +20,15 @@ type Reading map[string][]Sample
 type Sample struct {
 	End       int64
 	Committed int64
-	Metadata  string // of the committed offset
-	Delayed   bool   // records wait on purpose, as in a retry topic
+	Metadata  memberbytes.OffsetMetadata // of the committed offset
+	Delayed   bool                       // records wait on purpose, as in a retry topic
 }
 
 // Durations are in seconds, and times are in seconds since the policy's first reading. An exposure is the
 // time of observation that an estimate is worth.
 const (
-	staleNote     = 60   // the age from which a note's rate is outdated
-	seedExposure  = 100  // how much a note's rate is trusted
+	staleEntry    = 60   // the age from which an entry's rate is outdated
+	seedExposure  = 100  // how much an entry's rate is trusted
 	guessExposure = 1    // how much a rate that is derived from lag is trusted
 	doubtExposure = 10   // how much a rate is trusted after the traffic has shifted
 	settling      = 30   // the time constant of partition.settled
@@ -38,7 +37,7 @@ const (
 
 	minRateSpan = 1                // between two end offsets that yield a rate
 	converging  = 2 * settling     // how long a new owner's cost is taken without averaging
-	maxLinkGap  = 2 * linkLearning // between the notes of two owners whose costs are comparable
+	maxLinkGap  = 2 * linkLearning // between the entries of two owners whose costs are comparable
 )
 
 // A partition is what the leader knows about one partition.
@@ -59,12 +58,12 @@ type partition struct {
 
 	staleState bool // see Policy.CommitFailed
 
-	context meter.Context
+	context memberbytes.LoadContext
 	cold    bool    // it has moved, and its cost is not measured yet
 	coldAt  float64 // when cold was last true
 
-	noteAt  time.Time // of the last note, by its writer's clock
-	noted   float64   // when that note was written, by the policy's clock
+	entryAt time.Time // of the last entry, by its writer's clock
+	written float64   // when that entry was written, by the policy's clock
 	report  report
 	since   float64 // when the current writer first reported
 	settled float64 // the average of report.cost/report.slots
@@ -77,7 +76,7 @@ type report struct {
 	cost, slots float64 // cost is 0 if there is no report
 	relErr      float64 // the standard error of cost, as a fraction of it
 	at          int64   // by the writer's clock, to order its own reports
-	noted       float64
+	written     float64
 	limit       memberbytes.Limit
 	keyed       bool
 }
@@ -126,7 +125,7 @@ func (p *Policy) Observe(at time.Time, reading Reading) {
 			if parts[i].addOffsets(now, s) {
 				changed++
 			}
-			parts[i].addNote(at, now, elapsed, s)
+			parts[i].addEntry(at, now, elapsed, s)
 			p.followLag(&parts[i])
 		}
 		if p.traffic[topic] == nil {
@@ -163,21 +162,21 @@ func (p *partition) addOffsets(now float64, s Sample) (changed bool) {
 	return changed
 }
 
-// addNote updates the partition from the note in its commit metadata, if it has one.
-func (p *partition) addNote(at time.Time, now, elapsed float64, s Sample) {
-	note, ok := memberbytes.ReadLoad(s.Metadata)
-	if ok && !note.At.Equal(p.noteAt) {
-		p.noted = now
-		if p.noteAt.IsZero() { // only the writer's clock can tell the age of the first note
-			p.noted -= max(at.Sub(note.At).Seconds(), 0)
+// addEntry updates the partition from the load entry in its commit metadata, if it has one.
+func (p *partition) addEntry(at time.Time, now, elapsed float64, s Sample) {
+	entry, ok := s.Metadata.Load()
+	if ok && !entry.At.Equal(p.entryAt) {
+		p.written = now
+		if p.entryAt.IsZero() { // only the writer's clock can tell the age of the first entry
+			p.written -= max(at.Sub(entry.At).Seconds(), 0)
 		}
-		p.noteAt = note.At
+		p.entryAt = entry.At
 	}
-	age := now - p.noted
+	age := now - p.written
 	if s.Committed >= 0 {
-		p.failing = note.Failing && (p.lag() > 0 || age <= staleNote)
-		p.context = meter.ReadContext(s.Metadata)
-		p.cold = note.Inherited && age <= staleNote
+		p.failing = entry.Failing && (p.lag() > 0 || age <= staleEntry)
+		p.context = s.Metadata.LoadContext()
+		p.cold = entry.Inherited && age <= staleEntry
 		if p.cold {
 			p.coldAt = now
 		}
@@ -185,36 +184,36 @@ func (p *partition) addNote(at time.Time, now, elapsed float64, s Sample) {
 	if !ok {
 		return
 	}
-	if !p.rate.Known() && age > staleNote && s.End >= 0 {
-		// The partition is idle or stuck, or the group was down. Its lag is roughly the arrivals since the note.
+	if !p.rate.Known() && age > staleEntry && s.End >= 0 {
+		// The partition is idle or stuck, or the group was down. Its lag is roughly the arrivals since the entry.
 		p.rate.Seed(p.lag()/age, guessExposure)
-	} else if !p.rate.Known() && note.Rate > 0 {
-		p.rate.Seed(note.Rate, seedExposure)
+	} else if !p.rate.Known() && entry.Rate > 0 {
+		p.rate.Seed(entry.Rate, seedExposure)
 	}
-	if p.context.Source == meter.Unmeasured {
+	if p.context.Source == memberbytes.Unmeasured {
 		p.report = report{}
 		p.link = nil
 	}
-	repeatsKnownCost := note.Inherited && p.report.cost > 0
-	if note.Cost != 0 && !repeatsKnownCost {
-		writer, _ := memberbytes.ReadFence(s.Metadata)
-		p.addReport(now, elapsed, note, writer)
+	repeatsKnownCost := entry.Inherited && p.report.cost > 0
+	if entry.Cost != 0 && !repeatsKnownCost {
+		writer, _ := s.Metadata.Fence()
+		p.addReport(now, elapsed, entry, writer)
 	}
 }
 
-// addReport records the cost in a note, and links it to the previous owner's if the partition has moved.
-func (p *partition) addReport(now, elapsed float64, note memberbytes.Load, writer string) {
-	r := report{cost: note.Cost, slots: note.Slots, relErr: note.Error, at: note.At.Unix(), noted: p.noted, limit: note.Limit, keyed: note.Keyed}
+// addReport records the cost in an entry, and links it to the previous owner's if the partition has moved.
+func (p *partition) addReport(now, elapsed float64, entry memberbytes.Load, writer string) {
+	r := report{cost: entry.Cost, slots: entry.Slots, relErr: entry.Error, at: entry.At.Unix(), written: p.written, limit: entry.Limit, keyed: entry.Keyed}
 	if writer == p.report.writer {
 		r.writer = p.report.writer // so that the metadata is not retained
-	} else if !note.Inherited {
+	} else if !entry.Inherited {
 		r.writer = writer
 	}
 	if r.writer != p.report.writer || p.report.cost == 0 {
 		p.since = now
 		p.link = nil
 		knowsBothWriters := p.report.writer != "" && r.writer != ""
-		if knowsBothWriters && r.noted-p.report.noted < maxLinkGap {
+		if knowsBothWriters && r.written-p.report.written < maxLinkGap {
 			p.link = &link{from: p.report, at: now}
 		}
 	}

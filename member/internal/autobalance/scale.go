@@ -57,7 +57,7 @@ const (
 	LimitedByPartitions
 )
 
-// A Scaler estimates how many members a group needs. The leader writes its state into its load notes,
+// A Scaler estimates how many members a group needs. The leader writes its state into its load entries,
 // and members that take over its partitions repeat it, so that the next leader finds it. The zero value
 // is ready for use, also concurrently.
 type Scaler struct {
@@ -98,7 +98,7 @@ func (s *Scaler) Resign() {
 	s.term = scaleTerm{}
 }
 
-// Sizing returns the state for a load note, which is zero if it is unknown or outdated.
+// Sizing returns the state for a load entry, which is zero if it is unknown or outdated.
 func (s *Scaler) Sizing(now time.Time) memberbytes.Sizing {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -111,17 +111,17 @@ func (s *Scaler) Sizing(now time.Time) memberbytes.Sizing {
 }
 
 // Inherit adopts the state in a commit's metadata if it is the newest, unless this member has an estimate.
-func (s *Scaler) Inherit(now time.Time, metadata string) {
+func (s *Scaler) Inherit(now time.Time, metadata memberbytes.OffsetMetadata) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.term.scale.Needed > 0 {
 		return
 	}
-	note, _ := memberbytes.ReadLoad(metadata)
-	noteAge := max(now.Sub(note.At), 0)
-	at := now.Add(-noteAge).Add(-note.Sizing.Age)
-	if note.Sizing.Needed > 0 && at.After(s.at) {
-		s.state = note.Sizing
+	entry, _ := metadata.Load()
+	entryAge := max(now.Sub(entry.At), 0)
+	at := now.Add(-entryAge).Add(-entry.Sizing.Age)
+	if entry.Sizing.Needed > 0 && at.After(s.at) {
+		s.state = entry.Sizing
 		s.at = at
 	}
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/memberbytes"
-	"github.com/groupkit/groupkit/member/internal/meter"
 )
 
 var scaleEpoch = time.Unix(1_800_000_000, 0)
@@ -109,9 +108,9 @@ func TestScaler(t *testing.T) {
 			s, now := new(Scaler), scaleEpoch
 			for i, p := range phases {
 				if p.newLeader {
-					note := memberbytes.Load{At: now, Sizing: s.Sizing(now)}.Note()
+					entry := memberbytes.OffsetMetadata("").WithLoad(memberbytes.Load{At: now, Sizing: s.Sizing(now)})
 					s = new(Scaler)
-					s.Inherit(now, note)
+					s.Inherit(now, entry)
 				}
 				w := workload{
 					members: p.members, partitions: 36, useful: 36,
@@ -136,7 +135,7 @@ func TestAScalerRelaysOnlyTheNewestState(t *testing.T) {
 	var s Scaler
 	for _, n := range []int{2, 1, 3} { // minutes old
 		at := scaleEpoch.Add(-time.Duration(n) * time.Minute)
-		s.Inherit(scaleEpoch, memberbytes.Load{At: at, Sizing: memberbytes.Sizing{Needed: n, Members: 1, Cost: 1, Age: time.Second}}.Note())
+		s.Inherit(scaleEpoch, memberbytes.OffsetMetadata("").WithLoad(memberbytes.Load{At: at, Sizing: memberbytes.Sizing{Needed: n, Members: 1, Cost: 1, Age: time.Second}}))
 	}
 	if got := s.Sizing(scaleEpoch); got.Needed != 1 || got.Age != 61*time.Second {
 		t.Errorf("got %+v, want the state that is 61 s old", got)
@@ -151,12 +150,12 @@ func TestScaleOfOneUnusualPartition(t *testing.T) {
 	for name, test := range map[string]struct {
 		rate, lag        int64
 		stuck, unlimited bool
-		state            meter.State
+		state            memberbytes.PartitionState
 		want             Scale
 	}{
 		"stuck":               {lag: 1e6, stuck: true, want: Scale{Needed: 3, Work: 1.5}},
-		"held":                {lag: 1e6, stuck: true, state: meter.Held, want: Scale{Needed: 3, Work: 1.5}},
-		"slow":                {lag: 1e6, stuck: true, state: meter.Running, want: Scale{Needed: 3, Work: 2}},
+		"held":                {lag: 1e6, stuck: true, state: memberbytes.Held, want: Scale{Needed: 3, Work: 1.5}},
+		"slow":                {lag: 1e6, stuck: true, state: memberbytes.Running, want: Scale{Needed: 3, Work: 2}},
 		"backlog":             {lag: 1e6, want: Scale{Needed: 3, Work: 2}},
 		"keeps up after all":  {rate: 1000, want: Scale{Needed: 3, Work: 2}},
 		"oversized":           {rate: 1000, lag: 1e6, want: Scale{Needed: 3, Work: 2, Limit: LimitedByPartitions}},
@@ -175,7 +174,7 @@ func TestScaleOfOneUnusualPartition(t *testing.T) {
 				if test.unlimited {
 					load.Limit, load.Keyed = memberbytes.NoLimit, true
 				}
-				samples[n] = Sample{End: rate * second, Committed: rate * second, Metadata: g.Members[n].ID + memberbytes.FenceNote + "1" + load.Note() + meter.Context{State: test.state}.Note()}
+				samples[n] = Sample{End: rate * second, Committed: rate * second, Metadata: memberbytes.OffsetMetadata(g.Members[n].ID).WithFence(1).WithLoad(load).WithLoadContext(memberbytes.LoadContext{State: test.state})}
 			}
 			samples[0].End += test.lag
 			if test.stuck {
@@ -205,7 +204,7 @@ func TestScaleAddsOnlyMembersThatCanHelp(t *testing.T) {
 		test.load.Cost = 40
 		samples := make([]Sample, 48)
 		for n := range 24 {
-			samples[n] = Sample{End: 1000, Metadata: test.load.Note() + meter.Context{State: meter.Running}.Note()}
+			samples[n] = Sample{End: 1000, Metadata: memberbytes.OffsetMetadata("").WithLoad(test.load).WithLoadContext(memberbytes.LoadContext{State: memberbytes.Running})}
 		}
 		p, s := New(time.Second), &Scaler{Concurrency: 8}
 		for now := scaleEpoch; now.Before(scaleEpoch.Add(2 * holdTime)); now = now.Add(minInterval) {

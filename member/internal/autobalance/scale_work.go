@@ -6,7 +6,6 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/memberbytes"
-	"github.com/groupkit/groupkit/member/internal/meter"
 )
 
 // A workload is the load of a whole group, in average members.
@@ -81,7 +80,7 @@ func (p *Policy) workload(g assign.Group, concurrency int) (w workload) {
 		for n := range parts {
 			part := &parts[n]
 			r := parts[n].report
-			if part.context.Source == meter.Unmeasured {
+			if part.context.Source == memberbytes.Unmeasured {
 				w.incomplete = true
 				continue
 			}
@@ -101,7 +100,7 @@ func (p *Policy) workload(g assign.Group, concurrency int) (w workload) {
 			w.limited = w.limited || r.limit != memberbytes.NoLimit
 			w.proven = w.proven || r.limit == memberbytes.KnownLimit
 			w.waiting = w.waiting || (behind > 0 && p.waits(part))
-			isSink := part.context.Source == meter.SinkWrites
+			isSink := part.context.Source == memberbytes.SinkWrites
 			w.bounded = w.bounded || isSink
 			hasLowerLimit := r.limit == memberbytes.KnownLimit && r.slots < float64(concurrency)
 			if r.keyed || isSink || hasLowerLimit {

@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"github.com/groupkit/groupkit/assign"
-	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
 // Times are in seconds.
@@ -13,7 +12,7 @@ const (
 	silentInterval = 3600
 )
 
-// A silence is a series of commits without a load note.
+// A silence is a series of commits without a load entry.
 type silence struct {
 	writer      string // empty for other clients than Member
 	first, last float64
@@ -31,11 +30,11 @@ func (p *partition) followSilence(now float64, s Sample) {
 	if s.Committed < 0 || p.committed < 0 || s.Committed == p.committed {
 		return
 	}
-	if strings.Contains(s.Metadata, memberbytes.LoadNote) {
+	if s.Metadata.HasLoad() {
 		p.silence = nil
 		return
 	}
-	if writer, _ := memberbytes.ReadFence(s.Metadata); p.silence == nil || p.silence.writer != writer {
+	if writer, _ := s.Metadata.Fence(); p.silence == nil || p.silence.writer != writer {
 		p.silence = &silence{writer: strings.Clone(writer), first: now}
 	}
 	p.silence.last = now

@@ -172,7 +172,7 @@ func (g *Group) readLoad(ctx context.Context, topics []assign.Topic, timeout tim
 		}
 	}
 	at := time.Now()
-	if deadline, ok := ctx.Deadline(); ok { // the notes are useful even if a broker does not respond
+	if deadline, ok := ctx.Deadline(); ok { // the loads are useful even if a broker does not respond
 		timeout = min(timeout, deadline.Sub(at)/2)
 	}
 	for tp, end := range request.Offsets(ctx, g.channel.Load(), parts, kgox.AtEnd, kgox.ReadUncommitted, timeout) {

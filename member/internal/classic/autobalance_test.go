@@ -50,10 +50,11 @@ func (p *process) serveTraffic(rates traffic, measuring ...string) {
 		owner := []string{"m1", "m1", "other", "other"}[c.Partition]
 		rate := rates[c.Partition]
 		c.Offset = int64(min(rate, 500) * time.Since(began).Seconds())
-		c.Metadata = new(owner + memberbytes.FenceNote + "1")
+		metadata := memberbytes.OffsetMetadata(owner).WithFence(1)
 		if c.Offset > 0 && slices.Contains(measuring, owner) {
-			*c.Metadata += memberbytes.Load{At: time.Now(), Rate: rate, Cost: 0.001, Slots: 1, Limit: memberbytes.KnownLimit}.Note()
+			metadata = metadata.WithLoad(memberbytes.Load{At: time.Now(), Rate: rate, Cost: 0.001, Slots: 1, Limit: memberbytes.KnownLimit})
 		}
+		c.Metadata = new(string(metadata))
 	}
 	scripted.Edit(p.Coordinator, func(_ *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) {
 		for _, topic := range resp.Groups[0].Topics {

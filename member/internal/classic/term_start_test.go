@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/assign"
-	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/scripted"
 	"github.com/groupkit/groupkit/member/internal/events"
@@ -146,7 +145,7 @@ func TestTermThatExpiredIsFollowedByARebalance(t *testing.T) {
 
 // storeToken gives the group a commit with a fencing token.
 func (p *process) storeToken(writer, token string) {
-	commit := kmsg.OffsetFetchResponseGroupTopicPartition{Metadata: new(writer + memberbytes.FenceNote + token)}
+	commit := kmsg.OffsetFetchResponseGroupTopicPartition{Metadata: new(writer + " groupkit.fence=" + token)}
 	scripted.Edit(p.Coordinator, func(_ *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) {
 		resp.Groups[0].Topics = []kmsg.OffsetFetchResponseGroupTopic{{Topic: "t", Partitions: []kmsg.OffsetFetchResponseGroupTopicPartition{commit}}}
 	})

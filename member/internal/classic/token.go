@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/assign"
-	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/faults"
@@ -111,7 +110,7 @@ func nextToken(began, current int32, isMember func(id string) bool, commits []re
 	var highest int64
 	replaced := false
 	for _, c := range commits {
-		writer, number := memberbytes.ReadFence(c.Metadata)
+		writer, number := c.Metadata.Fence()
 		highest = max(highest, number)
 		if !replaced {
 			fromFuture := number > int64(current)

@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/member/internal/request"
 )
 
@@ -51,14 +50,14 @@ func (c *Committer) audit(ctx context.Context, parts []Partition) error {
 	var outdated []Partition
 	err := c.eachStored(ctx, parts, func(p Partition, stored request.Commit) {
 		id, _ := c.client.GroupMetadata()
-		switch writer, _ := memberbytes.ReadFence(stored.Metadata); {
+		switch writer, _ := stored.Metadata.Fence(); {
 		case stored.Offset < 0:
 		case writer != id:
 			// Not passed to Correct: the member must not adopt an offset past unhandled records.
 			if bypassed {
 				outdated = append(outdated, p)
 			}
-		case p.Correct(stored.EpochOffset) || memberbytes.ReadOwner(stored.Metadata) < c.owners[p]:
+		case p.Correct(stored.EpochOffset) || stored.Metadata.Owner() < c.owners[p]:
 			outdated = append(outdated, p)
 		}
 	})

@@ -36,7 +36,7 @@ func TestOnlyASentCommitWithoutAResponseIsAStray(t *testing.T) {
 // The member has committed offset 5 with its owner's token, after a commit whose connection closed.
 func TestAnAuditRestoresOnlyWhatAStrayOverwrote(t *testing.T) {
 	arrives := func(offset int64) func(*rig) {
-		return func(r *rig) { r.overwrite(r.part, offset, r.stored(r.part).Metadata) }
+		return func(r *rig) { r.overwrite(r.part, offset, memberbytes.OffsetMetadata(r.stored(r.part).Metadata)) }
 	}
 	for name, c := range map[string]struct {
 		after    time.Duration
@@ -47,10 +47,10 @@ func TestAnAuditRestoresOnlyWhatAStrayOverwrote(t *testing.T) {
 		"nothing arrives":         {0, func(*rig) {}, 5, false},
 		"an older offset":         {0, arrives(0), 5, true},
 		"from before a seek":      {0, func(r *rig) { r.commitAt(0); arrives(5)(r) }, 0, true},
-		"from before a claim":     {0, func(r *rig) { r.commitAt(0); r.overwrite(r.part, 0, r.member+memberbytes.FenceNote+"1") }, 0, true},
+		"from before a claim":     {0, func(r *rig) { r.commitAt(0); r.overwrite(r.part, 0, memberbytes.OffsetMetadata(r.member).WithFence(1)) }, 0, true},
 		"14 minutes late":         {14 * time.Minute, arrives(3), 5, true},
 		"too late for a stray":    {16 * time.Minute, arrives(3), 3, false},
-		"another member's":        {0, func(r *rig) { r.overwrite(r.part, 9, "other"+memberbytes.FenceNote+"1") }, 9, false},
+		"another member's":        {0, func(r *rig) { r.overwrite(r.part, 9, memberbytes.OffsetMetadata("other").WithFence(1)) }, 9, false},
 		"a recreated topic":       {0, (*rig).recreate, -1, false},
 		"the same after a bypass": {0, func(r *rig) { r.cfg.Bypasses = &BypassWatch{last: time.Now()}; r.recreate() }, -1, false},
 	} {
@@ -67,7 +67,7 @@ func TestAnAuditRestoresOnlyWhatAStrayOverwrote(t *testing.T) {
 			time.Sleep(auditInterval)
 			got := r.stored(r.part)
 			restored := got != before
-			lostToken := restored && memberbytes.ReadOwner(got.Metadata) != token
+			lostToken := restored && memberbytes.OffsetMetadata(got.Metadata).Owner() != token
 			if got.Offset != c.want || restored != c.restored || lostToken {
 				t.Errorf("got %+v after %+v, want offset %d, and restored with the token %d: %t", got, before, c.want, token, c.restored)
 			}

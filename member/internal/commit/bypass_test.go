@@ -202,7 +202,7 @@ func TestTheFinalCommitRepairsABypassThoughThePositionIsUnchanged(t *testing.T) 
 				r.failCommit(refusal)
 			}
 			r.final()
-			if got := r.stored(r.part); got.Offset != 3 || memberbytes.ReadOwner(got.Metadata) != token {
+			if got := r.stored(r.part); got.Offset != 3 || memberbytes.OffsetMetadata(got.Metadata).Owner() != token {
 				t.Errorf("got offset %d with metadata %q, want 3 with the owner's token %d", got.Offset, got.Metadata, token)
 			}
 		})

@@ -23,7 +23,7 @@ import (
 func (r *rig) claim(p *fakePartition) int64 {
 	r.t.Helper()
 	token, err := r.Claim(r.t.Context(), p)
-	if stored := r.cluster.GroupInfo("g").Commits["t"][p.number]; err != nil || memberbytes.ReadOwner(stored.Metadata) != token {
+	if stored := r.cluster.GroupInfo("g").Commits["t"][p.number]; err != nil || memberbytes.OffsetMetadata(stored.Metadata).Owner() != token {
 		r.t.Errorf("got the token %d and %v with %+v stored, want a stored token", token, err, stored)
 	}
 	return token
@@ -40,7 +40,7 @@ func TestAClaimExceedsTheTokenOfEveryEarlierOwner(t *testing.T) {
 	} {
 		withRig(t, name, func(t *testing.T, r *rig) {
 			stored := earlier()
-			r.overwrite(r.part, 0, fmt.Sprint("earlier", memberbytes.OwnerNote, stored))
+			r.overwrite(r.part, 0, memberbytes.OffsetMetadata("earlier").WithOwner(stored))
 			r.part.SetCommitted(kgo.EpochOffset{}) // it has no position yet
 			r.part.SetUnknown(true)
 			first := r.claim(r.part)
@@ -54,7 +54,7 @@ func TestAClaimExceedsTheTokenOfEveryEarlierOwner(t *testing.T) {
 			second := r.claim(r.part)
 			r.other.moveTo(1)
 			r.commitAt(2)
-			if got := memberbytes.ReadOwner(r.stored(r.part).Metadata); second <= first || got != second {
+			if got := memberbytes.OffsetMetadata(r.stored(r.part).Metadata).Owner(); second <= first || got != second {
 				t.Errorf("got the token %d, and %d in a later commit; want both the same and above %d", second, got, first)
 			}
 		})
@@ -71,7 +71,7 @@ func TestTokensIncreaseAcrossClocksAndVersions(t *testing.T) {
 	for i, first := range owners {
 		for j, second := range owners {
 			earlier := first(0)
-			later := second(memberbytes.ReadOwner(fmt.Sprint("m", memberbytes.OwnerNote, earlier)))
+			later := second(memberbytes.OffsetMetadata("m").WithOwner(earlier).Owner())
 			if earlier < 5<<counterBits || later <= earlier || later >= 1<<53 {
 				t.Errorf("owners %d and %d got the tokens %d and %d, want them to increase from the generation, below 2^53", i, j, earlier, later)
 			}

@@ -100,7 +100,7 @@ func TestAPreparedCommitIsNotSentAfterALoss(t *testing.T) {
 		"expired":  {func(r *rig) { r.cfg.Suspended = func() error { return lease.ErrExpired } }, 3}, // the coordinator decides
 	} {
 		withRig(t, name, func(t *testing.T, r *rig) {
-			r.cfg.Stored = func(Partition, string) { c.event(r) }
+			r.cfg.Stored = func(Partition, memberbytes.OffsetMetadata) { c.event(r) }
 			began := time.Now()
 			r.commitAt(3)
 			r.wantStored(r.part, c.want)
@@ -237,22 +237,22 @@ func TestAbortWaitsForTheCommitInFlight(t *testing.T) {
 	})
 }
 
-func TestNotesAreDroppedIfTheyMakeACommitTooLarge(t *testing.T) {
+func TestLoadIsDroppedIfItMakesACommitTooLarge(t *testing.T) {
 	for refusal, dropped := range map[*kerr.Error]bool{
 		kerr.OffsetMetadataTooLarge: true, kerr.InvalidCommitOffsetSize: true, kerr.RebalanceInProgress: false,
 	} {
 		withRig(t, refusal.Message, func(t *testing.T, r *rig) {
-			r.cfg.Note = func(Partition) string { return " note" }
+			r.cfg.WithLoad = appending(" load")
 			r.cfg.Annotate = func(req *kmsg.OffsetCommitRequest) {
 				p := &req.Topics[0].Partitions[0]
 				p.Metadata = new(*p.Metadata + " annotation")
 			}
 			r.reject(kmsg.OffsetCommit, refusal, 1)
-			want := fmt.Sprint(r.member, memberbytes.FenceNote, r.generation, map[bool]string{false: " note"}[dropped], " annotation")
+			want := fmt.Sprint(r.member, " groupkit.fence=", r.generation, map[bool]string{false: " load"}[dropped], " annotation")
 			for offset := range int64(2) {
 				r.commitAt(offset)
 				if got := r.stored(r.part); got.Offset != offset || got.Metadata != want || (len(r.failures) == 0) != dropped {
-					t.Errorf("got %+v after %d failures, want offset %d with %q, and a failure only with the note", got, len(r.failures), offset, want)
+					t.Errorf("got %+v after %d failures, want offset %d with %q, and a failure only with the load", got, len(r.failures), offset, want)
 				}
 			}
 		})

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
@@ -157,11 +158,11 @@ func (r *rig) wantStored(p *fakePartition, want int64) {
 }
 
 // overwrite stores an offset without the committer, as an earlier owner or a delayed commit does.
-func (r *rig) overwrite(p *fakePartition, offset int64, metadata string) {
+func (r *rig) overwrite(p *fakePartition, offset int64, metadata memberbytes.OffsetMetadata) {
 	r.t.Helper()
 	resp, err := r.client.Broker(0).Request(r.t.Context(), kgox.ByTopicName(&kmsg.OffsetCommitRequest{
 		Group: "g", MemberID: r.member, Generation: r.generation, Topics: []kmsg.OffsetCommitRequestTopic{{
-			Topic: "t", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Partition: p.number, Offset: offset, LeaderEpoch: -1, Metadata: &metadata}},
+			Topic: "t", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Partition: p.number, Offset: offset, LeaderEpoch: -1, Metadata: new(string(metadata))}},
 		}},
 	}))
 	if err != nil || singleResult(resp.(*kmsg.OffsetCommitResponse)) != nil {

@@ -133,7 +133,7 @@ func (c *Committer) newRequest(as membership.Identity, parts []Partition, offset
 	size := 0
 	for _, p := range parts {
 		id := p.ID()
-		metadata := prefix + c.notes(p, cluster, offsets[p].Offset)
+		metadata := string(c.withEntries(prefix, p, cluster, offsets[p].Offset))
 		size += len(req.Group) + len(id.Topic) + len(metadata) + recordOverhead
 		if n > 0 && size > maxCommitBytes {
 			break

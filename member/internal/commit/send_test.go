@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member/internal/lease"
 )
@@ -47,7 +48,7 @@ func TestALargeCommitIsSplit(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		const partitions = 400
 		r := newRig(t, kafkatest.NewCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(partitions, "t")))
-		r.cfg.Note = func(Partition) string { return " " + strings.Repeat("x", 3000) }
+		r.cfg.WithLoad = appending(" " + memberbytes.OffsetMetadata(strings.Repeat("x", 3000)))
 		r.countCommits(func(req *kmsg.OffsetCommitRequest) *kerr.Error {
 			if len(req.AppendTo(nil)) > 1<<20 {
 				return kerr.UnknownServerError

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -35,7 +34,7 @@ func (c *Committer) raiseToken(to int64) {
 //
 // A failover can discard a classic generation until its SyncGroup, and a commit that carried it would look as if
 // generations had restarted. A KIP-848 epoch is stored before the member learns it.
-func (c *Committer) metadataPrefix(as membership.Identity) string {
+func (c *Committer) metadataPrefix(as membership.Identity) memberbytes.OffsetMetadata {
 	state := c.membership()
 	stored := state.Highest
 	if state.Protocol == membership.Consumer {
@@ -45,22 +44,21 @@ func (c *Committer) metadataPrefix(as membership.Identity) string {
 	c.mu.Lock()
 	bound := c.token
 	c.mu.Unlock()
-	return as.Member + memberbytes.FenceNote + strconv.FormatInt(bound, 10)
+	return memberbytes.OffsetMetadata(as.Member).WithFence(bound)
 }
 
-// notes returns the rest of a partition's metadata: the fencing token that this or an earlier owner has
-// claimed, the notes about the offset, and the result of Config.Note. The caller holds requestMu.
-func (c *Committer) notes(p Partition, cluster string, offset int64) (notes string) {
+// withEntries adds a partition's entries to metadata. The caller holds requestMu.
+func (c *Committer) withEntries(metadata memberbytes.OffsetMetadata, p Partition, cluster string, offset int64) memberbytes.OffsetMetadata {
 	o := p.Offsets()
-	if token := c.owners[p]; token > 0 {
-		notes = memberbytes.OwnerNote + strconv.FormatInt(token, 10)
-		notes += o.Passed.Note(offset) // only PartitionHandler.Start needs the range, and it always has a token
+	if token := c.owners[p]; token > 0 { // this or an earlier owner has claimed it
+		metadata = metadata.WithOwner(token)
+		metadata = metadata.WithMarkers(o.Passed, offset) // only PartitionHandler.Start needs the range, and it always has a token
 	}
-	notes += memberbytes.TopicOffset{Cluster: cluster, TopicID: o.TopicID, Offset: offset}.Note()
-	if c.cfg.Note != nil && !c.omitNote {
-		notes += c.cfg.Note(p)
+	metadata = metadata.WithTopicID(memberbytes.TopicOffset{Cluster: cluster, TopicID: o.TopicID, Offset: offset})
+	if c.cfg.WithLoad != nil && !c.omitLoad {
+		metadata = c.cfg.WithLoad(p, metadata)
 	}
-	return notes
+	return metadata
 }
 
 // readTokens reads the stored tokens of partitions before their first commit overwrites them. If the
@@ -89,10 +87,10 @@ func (c *Committer) readTokens(ctx context.Context, parts []Partition) error {
 	}
 	index := byID(unread)
 	for _, stored := range commits {
-		_, token := memberbytes.ReadFence(stored.Metadata)
+		_, token := stored.Metadata.Fence()
 		c.raiseToken(token)
 		if p := index[stored.TopicPartition]; p != nil && stored.Err == nil {
-			owners[p] = memberbytes.ReadOwner(stored.Metadata)
+			owners[p] = stored.Metadata.Owner()
 			if c.cfg.Stored != nil {
 				c.cfg.Stored(p, stored.Metadata)
 			}
@@ -176,7 +174,7 @@ func (c *Committer) rewriteMetadata(t *leadership.Term, owned func() (int32, []a
 	partition.Partition = commit.Partition
 	partition.Offset = commit.Offset
 	partition.LeaderEpoch = commit.Epoch
-	partition.Metadata = new(memberbytes.RestoreNotes(member, commit.Metadata, tokenBound(t)))
+	partition.Metadata = new(string(memberbytes.OffsetMetadata(member).Restore(commit.Metadata, tokenBound(t))))
 	topic := kmsg.NewOffsetCommitRequestTopic()
 	topic.Topic = commit.Topic
 	topic.Partitions = append(topic.Partitions, partition)

@@ -2,7 +2,6 @@ package commit
 
 import (
 	"context"
-	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -22,7 +21,7 @@ import (
 func (r *rig) wantBound(p *fakePartition, offset, bound int64) {
 	r.t.Helper()
 	stored := r.stored(p)
-	if _, got := memberbytes.ReadFence(stored.Metadata); stored.Offset != offset || got != bound {
+	if _, got := memberbytes.OffsetMetadata(stored.Metadata).Fence(); stored.Offset != offset || got != bound {
 		r.t.Errorf("got %+v for %v, want offset %d with the token bound %d", stored, p.ID(), offset, bound)
 	}
 }
@@ -48,11 +47,11 @@ func TestACommitCarriesOnlyAStoredGeneration(t *testing.T) {
 }
 
 func TestACommitPreservesTheStoredTokens(t *testing.T) {
-	metadata := "earlier" + memberbytes.FenceNote + "90" + memberbytes.OwnerNote + "7"
+	metadata := memberbytes.OffsetMetadata("earlier").WithFence(90).WithOwner(7)
 	withRig(t, "after a failed read", func(t *testing.T, r *rig) {
 		r.overwrite(r.part, 0, metadata)
-		inherited := make(map[Partition]string)
-		r.cfg.Stored = func(p Partition, metadata string) { inherited[p] += metadata }
+		inherited := make(map[Partition]memberbytes.OffsetMetadata)
+		r.cfg.Stored = func(p Partition, metadata memberbytes.OffsetMetadata) { inherited[p] += metadata }
 		time.AfterFunc(2*time.Minute, r.reject(kmsg.OffsetFetch, kerr.CoordinatorLoadInProgress, -1).Remove)
 		r.commitAt(1)
 		r.syncAs(r.member, r.generation)
@@ -60,7 +59,7 @@ func TestACommitPreservesTheStoredTokens(t *testing.T) {
 		r.commitAt(2)
 		r.wantBound(r.part, 2, 90)
 		r.wantBound(r.other, 1, 90)
-		if got := [2]int64{memberbytes.ReadOwner(r.stored(r.part).Metadata), memberbytes.ReadOwner(r.stored(r.other).Metadata)}; got != [2]int64{7, 0} {
+		if got := [2]int64{memberbytes.OffsetMetadata(r.stored(r.part).Metadata).Owner(), memberbytes.OffsetMetadata(r.stored(r.other).Metadata).Owner()}; got != [2]int64{7, 0} {
 			t.Errorf("got the owners' tokens %v, want [7 0]", got)
 		}
 		if got := inherited[r.part]; got != metadata {
@@ -74,7 +73,7 @@ func TestACommitPreservesTheStoredTokens(t *testing.T) {
 		time.AfterFunc(2*time.Minute, r.reject(kmsg.OffsetFetch, kerr.CoordinatorLoadInProgress, -1).Remove)
 		retry()
 		r.wantBound(r.part, 0, 90)
-		if got := memberbytes.ReadOwner(r.stored(r.part).Metadata); got != 7 {
+		if got := memberbytes.OffsetMetadata(r.stored(r.part).Metadata).Owner(); got != 7 {
 			t.Errorf("got the owner's token %d, want 7", got)
 		}
 	})
@@ -113,7 +112,7 @@ func TestATermsTokenIsStoredWithoutMovingAnOffset(t *testing.T) {
 		"after a rebalance": {50, 2, 51},
 	} {
 		withRig(t, name, func(t *testing.T, r *rig) {
-			r.overwrite(r.other, 0, "earlier"+memberbytes.OwnerNote+"7")
+			r.overwrite(r.other, 0, memberbytes.OffsetMetadata("earlier").WithOwner(7))
 			if c.failures > 0 {
 				r.reject(kmsg.OffsetCommit, kerr.RebalanceInProgress, c.failures)
 			}
@@ -122,7 +121,7 @@ func TestATermsTokenIsStoredWithoutMovingAnOffset(t *testing.T) {
 			}
 			r.wantBound(r.other, 0, int64(r.generation)+c.want)
 			r.wantStored(r.part, -1)
-			if got := memberbytes.ReadOwner(r.stored(r.other).Metadata); got != 7 {
+			if got := memberbytes.OffsetMetadata(r.stored(r.other).Metadata).Owner(); got != 7 {
 				t.Errorf("got the owner's token %d, want 7", got)
 			}
 			r.commitAt(1)
@@ -176,7 +175,7 @@ func TestStoreTokenWaitsForACommitInFlight(t *testing.T) {
 		go r.StoreToken(r.term(50), r.plan(0), func() { close(blocked) })
 		<-blocked
 		synctest.Wait()
-		r.overwrite(r.part, 2, fmt.Sprint(r.member, memberbytes.FenceNote, r.generation))
+		r.overwrite(r.part, 2, memberbytes.OffsetMetadata(r.member).WithFence(int64(r.generation)))
 		r.requestMu.Unlock()
 		r.wantBound(r.part, 2, 51)
 	})

@@ -6,27 +6,28 @@ import (
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/member/internal/blocked"
 	"github.com/groupkit/groupkit/member/internal/commit"
-	"github.com/groupkit/groupkit/member/internal/meter"
 )
 
-// LoadNote returns the partition's note for commit.Config.Note.
-func LoadNote(of commit.Partition, sizing memberbytes.Sizing) string {
+// WithLoad implements commit.Config.WithLoad.
+func WithLoad(of commit.Partition, metadata memberbytes.OffsetMetadata, sizing memberbytes.Sizing) memberbytes.OffsetMetadata {
 	p := of.(*partition)
 	p.mu.Lock()
 	state := p.loadState.send()
 	p.mu.Unlock()
-	return p.meter.Notes(time.Now(), state, sizing)
+	return p.meter.WithLoad(metadata, time.Now(), state, sizing)
 }
 
 // InheritLoad implements commit.Config.Stored.
-func InheritLoad(p commit.Partition, metadata string) { p.(*partition).meter.Inherit(metadata) }
+func InheritLoad(p commit.Partition, metadata memberbytes.OffsetMetadata) {
+	p.(*partition).meter.Inherit(metadata)
+}
 
-// A loadState tracks whether a partition is meter.Held, and whether its stored note says so.
+// A loadState tracks whether a partition is memberbytes.Held, and whether its stored metadata says so.
 type loadState struct {
 	blocker    blocked.Blocker
 	held       bool
 	storedHeld bool
-	sent       meter.State // in the commit in flight; Unreported if that has no note
+	sent       memberbytes.PartitionState // in the commit in flight; Unreported if that has no load
 }
 
 // diagnose ignores a blocker until it has lasted, so that a single retry causes no commit.
@@ -39,20 +40,20 @@ func (s *loadState) diagnose(now time.Time, d blocked.Diagnosis) {
 
 func (s *loadState) isOutdated() bool { return s.held != s.storedHeld }
 
-func (s *loadState) send() meter.State {
-	s.sent = meter.Running
+func (s *loadState) send() memberbytes.PartitionState {
+	s.sent = memberbytes.Running
 	if s.held {
-		s.sent = meter.Held
+		s.sent = memberbytes.Held
 	}
 	return s.sent
 }
 
 func (s *loadState) committed() {
 	s.storedHeld = s.held
-	if s.sent != meter.Unreported {
-		s.storedHeld = s.sent == meter.Held
+	if s.sent != memberbytes.Unreported {
+		s.storedHeld = s.sent == memberbytes.Held
 	}
-	s.sent = meter.Unreported
+	s.sent = memberbytes.Unreported
 }
 
 // updateLoadStates decides which partitions are held. All are if stalled calls occupy every slot.

@@ -26,9 +26,9 @@ type offsetTracker struct {
 	guessed      bool // see callstate.GuessedKey
 	holdsGuess   bool
 
-	metadata string             // of the commit that kgo fetched
-	passed   memberbytes.Passed // the latest offsets that held no record for the handler
-	heldGap  *events.Event      // see startOffsets.reportGap
+	metadata memberbytes.OffsetMetadata // of the commit that kgo fetched
+	passed   memberbytes.Passed         // the latest offsets that held no record for the handler
+	heldGap  *events.Event              // see startOffsets.reportGap
 }
 
 func newOffsetTracker() offsetTracker {
@@ -87,12 +87,12 @@ func (o *offsetTracker) seek(offset int64) {
 // inherit records the offset that the group had committed before.
 func (o *offsetTracker) inherit(committed kgo.EpochOffset) {
 	o.committed = committed
-	if passed := memberbytes.ReadPassed(o.metadata); passed.To == committed.Offset {
+	if passed := o.metadata.Markers(); passed.To == committed.Offset {
 		o.passed = passed
 	}
 }
 
-func (o *offsetTracker) setMetadata(metadata string) { o.metadata = metadata }
+func (o *offsetTracker) setMetadata(text string) { o.metadata = memberbytes.OffsetMetadata(text) }
 
 // holdGap replaces the held event, and returns the previous one.
 func (o *offsetTracker) holdGap(e *events.Event) (previous *events.Event) {

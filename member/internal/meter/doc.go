@@ -41,5 +41,4 @@
 //	saturated   nearly all slots are always in use
 //	cold start  the time after a move in which records cost more
 //	inherited   measured by the partition's previous owner
-//	note        measurements, as text in the metadata of an offset commit
 package meter

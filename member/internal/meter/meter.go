@@ -62,8 +62,8 @@ type Meter struct {
 	resumed bool      // after a pause in timing, and calls that began during the pause are still running
 	busy    float64   // the recent fraction of the slots that were in use
 	limit   limit
-	source  Source              // of the latest measurement that was read
-	perCall map[string]*float64 // by topic: the latest per-call cost that a partition could determine
+	source  memberbytes.CostSource // of the latest measurement that was read
+	perCall map[string]*float64    // by topic: the latest per-call cost that a partition could determine
 }
 
 // New returns a meter that starts at now.
@@ -78,7 +78,7 @@ func New(cfg Config, now time.Time) *Meter {
 func (m *Meter) Capacity() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.source == SinkWrites {
+	if m.source == memberbytes.SinkWrites {
 		return 1
 	}
 	if m.limit.kind == memberbytes.KnownLimit || m.limit.chosen != unlimited {

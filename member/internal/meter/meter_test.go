@@ -187,10 +187,10 @@ func TestHandlersThatOnlySleepHaveNoLimit(t *testing.T) {
 
 func TestAMovedPartitionReportsItsOldCostWhileCachesAreCold(t *testing.T) {
 	const old = 0.125
-	none := meter.Cold{Factor: 1}
+	none := memberbytes.Cold{Factor: 1}
 	for _, test := range []struct {
 		name         string
-		known        meter.Cold
+		known        memberbytes.Cold
 		interrupted  bool    // the previous owner still reported an inherited cost
 		coldFor      int     // seconds in which a record costs four times as much
 		cost         float64 // afterwards
@@ -200,16 +200,17 @@ func TestAMovedPartitionReportsItsOldCostWhileCachesAreCold(t *testing.T) {
 		{name: "a short one", coldFor: 30, cost: old, until: 75, price: 90},
 		{name: "a long one", coldFor: 180, cost: old, until: 180, price: 540},
 		{name: "a very long one", coldFor: 400, cost: old, until: 240, price: 1200},
-		{name: "a very long one again", known: meter.Cold{Seconds: 400, Factor: 4}, coldFor: 400, cost: old, until: 400, price: 1200},
-		{name: "a long one after an interrupted one", known: meter.Cold{Seconds: 80, Factor: 4}, interrupted: true, coldFor: 180, cost: old, until: 180, price: 540},
-		{name: "caches are no longer cold", known: meter.Cold{Seconds: 400, Factor: 4}, cost: old, until: 75},
+		{name: "a very long one again", known: memberbytes.Cold{Seconds: 400, Factor: 4}, coldFor: 400, cost: old, until: 400, price: 1200},
+		{name: "a long one after an interrupted one", known: memberbytes.Cold{Seconds: 80, Factor: 4}, interrupted: true, coldFor: 180, cost: old, until: 180, price: 540},
+		{name: "caches are no longer cold", known: memberbytes.Cold{Seconds: 400, Factor: 4}, cost: old, until: 75},
 		{name: "a slow member", cost: 2 * old, until: 240},
 		{name: "a slow member, and moves were free", known: none, cost: 2 * old, until: 75},
 		{name: "the same after two quick moves", known: none, interrupted: true, cost: 2 * old, until: 75},
 	} {
 		now := time.Unix(0, 0)
 		p := meter.New(meter.Config{Concurrency: 1}, now).Partition("t")
-		p.Inherit(memberbytes.Load{Rate: 1, Cost: old, Slots: 1, Inherited: test.interrupted}.Note() + meter.Context{Cold: test.known}.Note())
+		stored := memberbytes.OffsetMetadata("").WithLoad(memberbytes.Load{Rate: 1, Cost: old, Slots: 1, Inherited: test.interrupted})
+		p.Inherit(stored.WithLoadContext(memberbytes.LoadContext{Cold: test.known}))
 		var until float64
 		for second := range 600 {
 			cost := test.cost
@@ -225,25 +226,13 @@ func TestAMovedPartitionReportsItsOldCostWhileCachesAreCold(t *testing.T) {
 				t.Errorf("%s: got a demand of %.2f, want %.2f, as measured on this member", test.name, demand, cost)
 			}
 		}
-		notes := p.Notes(now, meter.Running, memberbytes.Sizing{})
-		load, _ := memberbytes.ReadLoad(notes)
-		price := meter.ReadContext(notes).Cold.Price()
+		metadata := p.WithLoad("", now, memberbytes.Running, memberbytes.Sizing{})
+		load, _ := metadata.Load()
+		price := metadata.LoadContext().Cold.Price()
 		if math.Abs(until-test.until) > 0.1*test.until || math.Abs(price-test.price) > 0.1*test.price || math.Abs(load.Cost-test.cost) > 0.01 {
 			t.Errorf("%s: got the old cost for %.0f s, then %.3f and a price of %.0f s; want %.0f s, %.3f and %.0f s", test.name, until, load.Cost, price, test.until, test.cost, test.price)
 		}
 	}
-}
-
-func FuzzReadContext(f *testing.F) {
-	f.Add(meter.Context{Cold: meter.Cold{Seconds: 120, Factor: 3}, Saturated: true}.Note() + ",9" + memberbytes.PartitionsNote + "4")
-	f.Add(" groupkit.meter=65535,65535,0")
-	f.Add(" groupkit.meter=-1,NaN")
-	f.Fuzz(func(t *testing.T, metadata string) {
-		c := meter.ReadContext(metadata)
-		if price := c.Cold.Price(); !(price >= 0 && price < 1e6) || meter.ReadContext(c.Note()) != c {
-			t.Errorf("got %+v, want a bounded price, and the same from its own note %q", c, c.Note())
-		}
-	})
 }
 
 // Calls that overlap evenly end in order, as those of a saturated queue do.
@@ -281,17 +270,7 @@ func TestRecordsThatSkipTheHandlerAreNoDemand(t *testing.T) {
 }
 
 func loadOf(p *meter.Partition, now time.Time) (memberbytes.Load, bool) {
-	return memberbytes.ReadLoad(p.Notes(now, meter.Running, memberbytes.Sizing{}))
-}
-
-func TestContextOfOtherReleasesIsRead(t *testing.T) {
-	released := meter.Context{Cold: meter.Cold{Seconds: 120, Factor: 3}, Saturated: true}
-	current := meter.Context{Cold: released.Cold, Saturated: true, State: meter.Held, Source: meter.SinkWrites}
-	for text, want := range map[string]meter.Context{"120,300,1": released, "120,300,1,2,1": current, "120,300,1,9,x,7": released} {
-		if got := meter.ReadContext("m groupkit.meter=" + text); got != want {
-			t.Errorf("got %+v from %q, want %+v", got, text, want)
-		}
-	}
+	return p.WithLoad("", now, memberbytes.Running, memberbytes.Sizing{}).Load()
 }
 
 // A write takes 900 ms, plus 1 ms for each of up to 900 records.

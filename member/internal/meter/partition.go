@@ -59,14 +59,14 @@ func (m *Meter) Partition(topic string) *Partition {
 }
 
 // Inherit provides the offset metadata that the previous owner committed.
-func (p *Partition) Inherit(metadata string) {
-	load, _ := memberbytes.ReadLoad(metadata)
+func (p *Partition) Inherit(metadata memberbytes.OffsetMetadata) {
+	load, _ := metadata.Load()
 	p.meter.mu.Lock()
 	defer p.meter.mu.Unlock()
 	if load.Cost > 0 && p.inherited == nil {
 		p.inherited = &load
 		p.cost = estimate.Mean{Kind: estimate.Duration}
-		p.start = coldStart{active: true, interrupted: load.Inherited, known: ReadContext(metadata).Cold}
+		p.start = coldStart{active: true, interrupted: load.Inherited, known: metadata.LoadContext().Cold}
 	}
 }
 
@@ -93,25 +93,25 @@ func (p *Partition) Arrived(now time.Time, a Arrivals) {
 	p.at = now
 }
 
-// Notes returns the state and the measurements, if there are any, as notes to append to offset metadata.
-func (p *Partition) Notes(now time.Time, state State, sizing memberbytes.Sizing) string {
+// WithLoad adds the state and the measurements, if there are any, to metadata.
+func (p *Partition) WithLoad(metadata memberbytes.OffsetMetadata, now time.Time, state memberbytes.PartitionState, sizing memberbytes.Sizing) memberbytes.OffsetMetadata {
 	p.meter.mu.Lock()
 	defer p.meter.mu.Unlock()
 	load, context := p.measure()
 	context.State = state
-	if load.Cost == 0 && !load.Failing && context.Source != Unmeasured {
-		return context.Note()
+	if load.Cost != 0 || load.Failing || context.Source == memberbytes.Unmeasured {
+		load.At = now
+		load.Sizing = sizing
+		metadata = metadata.WithLoad(load)
 	}
-	load.At = now
-	load.Sizing = sizing
-	return load.Note() + context.Note()
+	return metadata.WithLoadContext(context)
 }
 
-func (p *Partition) measure() (memberbytes.Load, Context) {
+func (p *Partition) measure() (memberbytes.Load, memberbytes.LoadContext) {
 	m := p.meter
 	p.rescale()
 	load := memberbytes.Load{Slots: float64(m.limit.slots), Limit: m.limit.kind}
-	context := Context{Cold: p.start.known, Saturated: m.busy > saturation}
+	context := memberbytes.LoadContext{Cold: p.start.known, Saturated: m.busy > saturation}
 	var writes memberbytes.Load
 	var writesSaturated bool
 	if sink := p.sink.Load(); sink != nil {
@@ -119,11 +119,11 @@ func (p *Partition) measure() (memberbytes.Load, Context) {
 	}
 	switch cost := p.cost.Value(); {
 	case p.unmeasured.Load():
-		context.Source = Unmeasured
+		context.Source = memberbytes.Unmeasured
 	case writes.Cost > cost/load.Slots:
 		load = writes
 		load.Cost *= p.recordsPerOffset()
-		context.Source = SinkWrites
+		context.Source = memberbytes.SinkWrites
 		context.Saturated = writesSaturated
 	case writes.Slots > 0 && writes.Cost == 0: // no write has succeeded yet
 	case cost > 0 && !p.start.active:
@@ -139,13 +139,13 @@ func (p *Partition) measure() (memberbytes.Load, Context) {
 	if p.rate.Known() {
 		load.Rate = p.rate.Value()
 	}
-	load.Keyed = m.cfg.Keyed && context.Source != SinkWrites
+	load.Keyed = m.cfg.Keyed && context.Source != memberbytes.SinkWrites
 	load.Failing = writes.Failing || p.failures > failingShare
 	return load, context
 }
 
 // Demand returns the partition's offsets per second, and the handler seconds per second that they need
-// on this member. Unlike Notes, it does not use the cost that an earlier owner measured.
+// on this member. Unlike WithLoad, it does not use the cost that an earlier owner measured.
 func (p *Partition) Demand() (rate, demand float64) {
 	p.meter.mu.Lock()
 	defer p.meter.mu.Unlock()
@@ -158,7 +158,7 @@ func (p *Partition) Demand() (rate, demand float64) {
 	if !p.rate.Known() && p.inherited != nil {
 		rate = p.inherited.Rate
 	}
-	if context.Source != HandlerCalls {
+	if context.Source != memberbytes.HandlerCalls {
 		return rate, rate * load.Cost
 	}
 	return rate, rate * cost * p.recordsPerOffset()

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/xsync"
@@ -22,7 +23,7 @@ import (
 type Commit struct {
 	kgox.TopicPartition
 	kgo.EpochOffset // the offset is -1 if nothing is committed
-	Metadata        string
+	Metadata        memberbytes.OffsetMetadata
 	Err             error
 }
 
@@ -46,11 +47,8 @@ func Commits(ctx context.Context, ch *channel.Channel, parts []kgox.TopicPartiti
 
 	var commits []Commit
 	add := func(topic string, partition int32, offset int64, epoch int32, metadata *string, code int16) {
-		c := Commit{TopicPartition: kgox.TP(topic, partition), EpochOffset: kgo.EpochOffset{Epoch: epoch, Offset: offset}, Err: kerr.ErrorForCode(code)}
-		if metadata != nil {
-			c.Metadata = *metadata
-		}
-		commits = append(commits, c)
+		at := kgo.EpochOffset{Epoch: epoch, Offset: offset}
+		commits = append(commits, Commit{kgox.TP(topic, partition), at, memberbytes.OffsetMetadataOf(metadata), kerr.ErrorForCode(code)})
 	}
 	for _, g := range resp.Groups {
 		for _, t := range g.Topics {

@@ -31,9 +31,9 @@ func (r *Resolver) CheckTopic(topic string) *TopicCheck {
 
 // IsStale reports whether a commit belongs to another topic ID. The first mismatch requests the ID, because
 // the member's own may be the outdated one.
-func (c *TopicCheck) IsStale(ctx context.Context, offset int64, metadata string) bool {
+func (c *TopicCheck) IsStale(ctx context.Context, offset int64, metadata memberbytes.OffsetMetadata) bool {
 	differs := func() bool {
-		return memberbytes.TopicOffset{Cluster: c.cluster, TopicID: c.ID, Offset: offset}.Contradicts(metadata)
+		return metadata.Contradicts(memberbytes.TopicOffset{Cluster: c.cluster, TopicID: c.ID, Offset: offset})
 	}
 	if !c.requested && differs() {
 		current, _ := request.TopicID(ctx, c.resolver.channel, c.topic) // in doubt, redeliver rather than skip

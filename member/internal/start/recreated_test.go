@@ -35,8 +35,8 @@ func TestACommitIsStaleOnlyIfItsTopicWasDeleted(t *testing.T) {
 			}
 			check := r.CheckTopic("t")
 			check.ID = c.own
-			note := memberbytes.TopicOffset{Cluster: check.cluster, TopicID: c.noted, Offset: 5}.Note()
-			if got := check.IsStale(t.Context(), 5, note); got != c.stale || check.ID != c.after {
+			metadata := memberbytes.OffsetMetadata("").WithTopicID(memberbytes.TopicOffset{Cluster: check.cluster, TopicID: c.noted, Offset: 5})
+			if got := check.IsStale(t.Context(), 5, metadata); got != c.stale || check.ID != c.after {
 				t.Errorf("%s: got stale %t and ID %x, want %t and %x", name, got, check.ID, c.stale, c.after)
 			}
 		}

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"math"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -136,16 +134,13 @@ func (r *Resolver) LoadSizes(ctx context.Context, topics []string) {
 	}
 	for _, first := range commits {
 		s.loaded[first.Topic] = true
-		if _, count, found := strings.Cut(first.Metadata, memberbytes.PartitionsNote); found {
-			if n, err := strconv.ParseInt(count, 10, 32); err == nil && n >= 0 {
-				s.counts[first.Topic] = int32(n)
-			}
+		if count, ok := first.Metadata.Partitions(); ok {
+			s.counts[first.Topic] = count
 		}
 	}
 }
 
-// Annotate appends the initial partition count to the metadata of each partition 0 in a commit. Released
-// members read the count up to the end of the metadata, so it must be the last note.
+// Annotate appends the initial partition count to the metadata of each partition 0 in a commit, as its last entry.
 func (r *Resolver) Annotate(req *kmsg.OffsetCommitRequest) {
 	s := &r.sizes
 	if !r.startsAtEnd() {
@@ -161,7 +156,7 @@ func (r *Resolver) Annotate(req *kmsg.OffsetCommitRequest) {
 		}
 		for j := range topic.Partitions {
 			if p := &topic.Partitions[j]; p.Partition == 0 && p.Metadata != nil {
-				p.Metadata = new(*p.Metadata + memberbytes.PartitionsNote + strconv.Itoa(int(n)))
+				p.Metadata = new(string(memberbytes.OffsetMetadata(*p.Metadata).WithPartitions(n)))
 			}
 		}
 	}

@@ -299,7 +299,7 @@ func shareLoadNotes(t *testing.T, release libraryVersion) {
 				time.Sleep(90 * time.Second) // until the current leader has an estimate
 			}
 			offsets, err := kadm.NewClient(admin).FetchOffsets(t.Context(), "g")
-			note, _ := memberbytes.ReadLoad(offsets["t"][leader.partitions()[0]].Metadata)
+			note, _ := memberbytes.OffsetMetadata(offsets["t"][leader.partitions()[0]].Metadata).Load()
 			if v.name == release.name && note.Sizing.Needed == 0 {
 				t.Errorf("got the note %+v and error %v from the current leader, want a Sizing", note, err)
 			}
@@ -466,11 +466,11 @@ func sendNotesTo(t *testing.T, release libraryVersion) {
 
 // 153a1e2 has neither commit notes nor pauses.
 func TestTogetherWithTheParsersOf59eaf87(t *testing.T) {
-	metadata := "m" + memberbytes.FenceNote + "7" + memberbytes.OwnerNote + "9"
+	metadata := string(memberbytes.OffsetMetadata("m").WithFence(7).WithOwner(9))
 	if id, fence := oldbytes.ReadFence(metadata); id != "m" || fence != 7 {
 		t.Errorf("ReadFence(%q) = %q, %d; want m, 7", metadata, id, fence)
 	}
-	if got := oldbytes.RestoreNotes("", metadata, 7); memberbytes.ReadOwner(got) != 9 {
+	if got := oldbytes.RestoreNotes("", metadata, 7); memberbytes.OffsetMetadata(got).Owner() != 9 {
 		t.Errorf("the old RestoreNotes returned %q, want it to keep owner token 9", got)
 	}
 	note := memberbytes.JoinNote{Data: make([]byte, 8<<10), Warms: true, Warming: []memberbytes.WarmUp{{Partitions: memberbytes.Partitions{"t": {0}}}}}

@@ -380,19 +380,19 @@ func (w *world) commit(p *partition) {
 	if p.owner == nil {
 		return
 	}
-	state := meter.Running
+	state := memberbytes.Running
 	const stallTime = 60 // after which a member reports a call as stalled
 	if h := w.hang; p.owner.number == h.member && w.now > h.from+stallTime && w.now < h.to {
-		state = meter.Held
+		state = memberbytes.Held
 	}
-	held := state == meter.Held
+	held := state == memberbytes.Held
 	if int64(p.handled) == max(p.stored.Committed, 0) && held == p.held {
 		return
 	}
 	p.held = held
-	p.stored.Committed, p.stored.Metadata = int64(p.handled), p.owner.id+memberbytes.FenceNote+"1"
+	p.stored.Committed, p.stored.Metadata = int64(p.handled), memberbytes.OffsetMetadata(p.owner.id).WithFence(1)
 	if w.silent == nil || !w.silent(p.owner.number) {
-		p.stored.Metadata += p.meter.Notes(w.time(), state, memberbytes.Sizing{})
+		p.stored.Metadata = p.meter.WithLoad(p.stored.Metadata, w.time(), state, memberbytes.Sizing{})
 	}
 }
 
@@ -499,7 +499,7 @@ func (w *world) logMembers() {
 		var demand float64
 		var last memberbytes.Load
 		for _, p := range w.parts {
-			if load, ok := memberbytes.ReadLoad(p.stored.Metadata); ok && p.last.number == n {
+			if load, ok := p.stored.Metadata.Load(); ok && p.last.number == n {
 				demand += load.Demand()
 				if !load.Inherited {
 					last = load

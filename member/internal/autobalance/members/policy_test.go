@@ -12,7 +12,6 @@ import (
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/member/internal/autobalance"
-	"github.com/groupkit/groupkit/member/internal/meter"
 )
 
 // fourMembers returns a group with eight partitions per topic. Member m<i> owns partitions i and i+4.
@@ -38,7 +37,7 @@ func TestOnlyAStuckMemberRefusesPartitions(t *testing.T) {
 			for n := range 8 {
 				load := memberbytes.Load{At: at, Rate: 10, Cost: 0.01, Slots: 1, Limit: memberbytes.KnownLimit}
 				reading["t"] = append(reading["t"], autobalance.Sample{End: 10 * second, Committed: 10 * second,
-					Metadata: fmt.Sprint("m", n%4) + memberbytes.FenceNote + "1" + load.Note()})
+					Metadata: memberbytes.OffsetMetadata(fmt.Sprint("m", n%4)).WithFence(1).WithLoad(load)})
 				waiting := autobalance.Sample{Delayed: delayed}
 				if n%4 == 0 {
 					waiting.End = 1
@@ -67,7 +66,7 @@ func failingOnM0(topics []string, failing ...string) *autobalance.Policy {
 			for n := range 8 {
 				load := memberbytes.Load{At: at, Rate: 10, Cost: 0.01, Slots: 1, Limit: memberbytes.KnownLimit, Failing: fails && n%4 == 0}
 				reading[topic] = append(reading[topic], autobalance.Sample{End: 10 * second, Committed: 10 * second, Delayed: topic != "t",
-					Metadata: fmt.Sprint("m", n%4) + memberbytes.FenceNote + "1" + load.Note()})
+					Metadata: memberbytes.OffsetMetadata(fmt.Sprint("m", n%4)).WithFence(1).WithLoad(load)})
 			}
 		}
 		policy.Observe(at, reading)
@@ -120,7 +119,7 @@ func TestAnIdleGroupMeetsItsWeightCaps(t *testing.T) {
 	}
 }
 
-func TestNoNoteMakesAGroupInvalid(t *testing.T) {
+func TestNoEntryMakesAGroupInvalid(t *testing.T) {
 	g := fourMembers("t")
 	for seed := range uint64(50) {
 		random, policy := rand.New(rand.NewPCG(seed, 1)), autobalance.New(time.Second)
@@ -128,11 +127,11 @@ func TestNoNoteMakesAGroupInvalid(t *testing.T) {
 		for second := 0; second < 600; second += 5 {
 			reading := autobalance.Reading{}
 			for range 8 {
-				note := []byte{1}
+				entry := []byte{1}
 				for range 12 {
-					note = append(note, []byte{0, 1, 255, byte(random.Uint32())}[random.IntN(4)])
+					entry = append(entry, []byte{0, 1, 255, byte(random.Uint32())}[random.IntN(4)])
 				}
-				metadata := fmt.Sprint("m", random.IntN(5)) + memberbytes.FenceNote + "1" + memberbytes.LoadNote + base64.RawURLEncoding.EncodeToString(note)
+				metadata := memberbytes.OffsetMetadata(fmt.Sprintf("m%d groupkit.fence=1 groupkit.load=%s", random.IntN(5), base64.RawURLEncoding.EncodeToString(entry)))
 				reading["t"] = append(reading["t"], autobalance.Sample{End: offset(), Committed: offset(), Metadata: metadata})
 			}
 			policy.Observe(epoch.Add(time.Duration(second)*time.Second), reading)
@@ -151,7 +150,7 @@ func TestNoNoteMakesAGroupInvalid(t *testing.T) {
 }
 
 // The partitions of m0 keep up. Its notes report failures, and stop changing after two minutes.
-func TestAFailureCountsWhileItsNoteIsFreshOnAnyClock(t *testing.T) {
+func TestAFailureCountsWhileItsEntryIsFreshOnAnyClock(t *testing.T) {
 	for _, skew := range []time.Duration{0, -time.Hour, time.Hour} {
 		policy := autobalance.New(time.Second)
 		for second := int64(0); second <= 600; second += 5 {
@@ -165,7 +164,7 @@ func TestAFailureCountsWhileItsNoteIsFreshOnAnyClock(t *testing.T) {
 				}
 				load := memberbytes.Load{At: epoch.Add(time.Duration(active)*time.Second + skew), Rate: 10, Cost: 0.01, Slots: 1, Limit: memberbytes.KnownLimit, Failing: n%4 == 0}
 				reading["t"] = append(reading["t"], autobalance.Sample{End: 10 * active, Committed: 10 * active,
-					Metadata: fmt.Sprint("m", n%4) + memberbytes.FenceNote + "1" + load.Note()})
+					Metadata: memberbytes.OffsetMetadata(fmt.Sprint("m", n%4)).WithFence(1).WithLoad(load)})
 			}
 			policy.Observe(epoch.Add(time.Duration(second)*time.Second), reading)
 			if second != 120 && second != 600 {
@@ -203,7 +202,7 @@ func TestGrowingLagIsOverloadOnlyIfRecordsWaitForTheirOwner(t *testing.T) {
 					committed = 5 * min(second, cmp.Or(test.stopsAt, second))
 				}
 				reading["t"] = append(reading["t"], autobalance.Sample{End: 10 * second, Committed: committed,
-					Metadata: fmt.Sprint("m", n%4) + memberbytes.FenceNote + "1" + load.Note() + meter.Context{Saturated: !test.idle}.Note()})
+					Metadata: memberbytes.OffsetMetadata(fmt.Sprint("m", n%4)).WithFence(1).WithLoad(load).WithLoadContext(memberbytes.LoadContext{Saturated: !test.idle})})
 			}
 			policy.Observe(at, reading)
 			proposal, _ := policy.Check(fourMembers("t"))
@@ -223,8 +222,8 @@ func TestMembersWithoutMeasurementsAreReportedOnceAnHour(t *testing.T) {
 		at, reading := epoch.Add(time.Duration(second)*time.Second), autobalance.Reading{}
 		for n := range 8 {
 			reading["t"] = append(reading["t"], []autobalance.Sample{
-				{End: second, Committed: second, Metadata: "m0" + memberbytes.FenceNote + "1" + memberbytes.Load{At: at, Cost: 0.01}.Note()},
-				{End: second, Committed: second, Metadata: "m1" + memberbytes.FenceNote + "1"},
+				{End: second, Committed: second, Metadata: memberbytes.OffsetMetadata("m0").WithFence(1).WithLoad(memberbytes.Load{At: at, Cost: 0.01})},
+				{End: second, Committed: second, Metadata: memberbytes.OffsetMetadata("m1").WithFence(1)},
 				{End: second, Committed: second},
 				{End: 7, Committed: 7},
 			}[n%4])

@@ -23,7 +23,7 @@ func BenchmarkLeader(b *testing.B) {
 				rates[n] *= 2
 			}
 			load := memberbytes.Load{At: epoch, Rate: float64(rates[n]), Cost: 0.001, Slots: 1, Limit: memberbytes.KnownLimit}
-			samples[n].Metadata, owned.Partitions = id+memberbytes.FenceNote+"1"+load.Note(), append(owned.Partitions, int32(n))
+			samples[n].Metadata, owned.Partitions = memberbytes.OffsetMetadata(id).WithFence(1).WithLoad(load), append(owned.Partitions, int32(n))
 		}
 		g.Members = append(g.Members, assign.Member{ID: id, Topics: []string{"t"}, Owned: []assign.TopicPartitions{owned}})
 	}
