@@ -4,7 +4,11 @@
 //	make compat PKG='./member ./inspect/...' RUN=TestStall
 //
 // Each test runs in its own process, so that a panic or a hang fails only that test, and in the release's
-// directory, so that it reads the release's testdata. skips.txt lists the tests that are expected to fail.
+// directory, so that it reads the release's testdata. The default timeout is two minutes.
+//
+// If a test fails, restore the released behavior. skips.txt lists the exceptions, and says when you may add
+// one. If some of the old test code no longer compiles, only the tests that use that code fail. To skip such
+// a test, its entry must have the kind "internals".
 package main
 
 import (

@@ -1,10 +1,20 @@
 // Programs runs the random programs of member/released/random against the checkout and against earlier
 // releases, and fails if a user would be worse off after the upgrade.
 //
-//	make compare-releases SEED=1001 SEEDS=500
+//	make compare-releases SEED=5001 SEEDS=500
 //
-// measures.go says what counts as worse, and known.go lists the differences that are intended. Programs whose
-// CPU time has grown over five times are printed, but do not fail.
+// Each seed generates a consumer program, and an unreliable destination that the program writes to. They run
+// in virtual time. The comparison fails if a record is lost or reordered, or if a measurement of measures.go is
+// worse with the checkout in all of ten runs. Programs whose CPU time has grown over five times are printed,
+// but do not fail. To run one program, and see its writes:
+//
+//	make quick PKG=./member/released/random RUN=TestProgram ARGS='-v -seed 5017 -log'
+//
+// If a difference is intended, list it in known.go, with the changelog sentence that announces it and the most
+// by which each measurement may grow. Never raise a tolerance to let a change pass.
+//
+// If the default seeds miss a regression, add a program that shows it to member/released/random/fixed_test.go,
+// and raise the default of SEEDS in the Makefile to include that program.
 package main
 
 import (
