@@ -23,6 +23,7 @@
 //   - [Permanent] marks the error of a bad record, and [Unavailable] that of an outage.
 //   - [DeadLetterPermanent] dead-letters bad records, and retries all others.
 //   - [Member.Health] reports whether the member is ready, and if not, why.
+//   - [Member.WaitCaughtUp] waits until the group has consumed to the end, as a batch job must.
 //   - [Protocol] selects a built-in or custom assignor.
 //   - [HooksConfig.Lead] runs your code on the group leader. Config embeds HooksConfig.
 //   - [NewHooks] adds assignors and Lead to your own kgo client. You keep the poll loop.

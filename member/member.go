@@ -10,6 +10,7 @@ import (
 
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/member/internal/autobalance"
+	"github.com/groupkit/groupkit/member/internal/catchup"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/classic"
 	"github.com/groupkit/groupkit/member/internal/commit"
@@ -37,8 +38,9 @@ type Member struct {
 	policy      *autobalance.Policy // nil without AutoBalance
 	observeOnly atomic.Bool
 
-	cfg        Config
-	membership membership.Tracker
+	cfg          Config
+	listedTopics []string // Config.Topics without the retry and replay topics that New adds
+	membership   membership.Tracker
 
 	// The components; the repository's DESIGN.md shows how they relate.
 	events   *events.Emitter
@@ -51,6 +53,7 @@ type Member struct {
 	commits  *commit.Committer
 	writer   *retry.Writer
 	consumer *consume.Consumer
+	catchUp  *catchup.Watcher
 
 	client       *kgo.Client        // nil if New failed
 	cancelClient context.CancelFunc // cancels all of its requests for good
@@ -60,6 +63,7 @@ type Member struct {
 	background     sync.WaitGroup
 	stopBackground context.CancelFunc
 	callbacks      xsync.Mutex // held during the partition callbacks
+	assigning      atomic.Bool // the member has joined, but may not have added its partitions yet
 	leaveOnce      sync.Once
 	finished       chan struct{} // closed when the member is closed
 

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -51,7 +52,9 @@ func (m *Member) Run(ctx context.Context, handle Handler) error {
 		return err
 	}
 	defer context.AfterFunc(ctx, func() { run.Stop(nil) })()
-	return run.Wait()
+	err = run.Wait()
+	m.catchUp.Interrupt(withCause(errRunReturned, cmp.Or(err, ctx.Err())))
+	return err
 }
 
 // RunUntil handles records until ctx is canceled, and then shuts down
@@ -123,6 +126,7 @@ func (m *Member) runUntil(ctx context.Context, work consume.Work, err error) err
 		running, cancel := context.WithCancel(context.Background())
 		defer cancel()
 		unwatch := context.AfterFunc(ctx, func() {
+			m.catchUp.Close(withCause(ErrClosed, ctx.Err()))
 			if m.cfg.HandOver {
 				m.handOver(running)
 			}
@@ -133,6 +137,7 @@ func (m *Member) runUntil(ctx context.Context, work consume.Work, err error) err
 		unwatch()
 	}
 
+	m.catchUp.Close(withCause(ErrClosed, err))
 	m.beginClose(false)
 	closing, cancel := context.WithTimeout(context.Background(), m.budget.ForClose())
 	defer cancel()
@@ -193,6 +198,7 @@ func (m *Member) fail(err error) {
 		return
 	}
 	m.fatal = err
+	m.catchUp.Close(err)
 	m.budget.Begin()
 	awaitRun := m.consumer.Stop(err)
 	m.background.Go(func() { // the caller may be kgo's group goroutine
@@ -214,6 +220,7 @@ func (m *Member) clientClosed() error {
 	defer m.mu.Unlock()
 	if m.fatal == nil && !m.closed {
 		m.fatal = errClientClosed
+		m.catchUp.Close(errClientClosed)
 	}
 	return m.fatal
 }
@@ -272,6 +279,7 @@ func (m *Member) beginClose(releaseInstance bool) {
 		return
 	}
 	m.closed = true
+	m.catchUp.Close(ErrClosed)
 	m.releaseInstance = m.releaseInstance || releaseInstance
 	go m.shutDown(m.consumer.Close())
 }

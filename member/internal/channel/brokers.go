@@ -113,6 +113,23 @@ func brokersIn(metadata *kmsg.MetadataResponse) (brokers []Broker) {
 	return brokers
 }
 
+// LeadersIn returns the leader of each partition in a Metadata response, and omits those without one.
+func LeadersIn(metadata *kmsg.MetadataResponse) map[kgox.TopicPartition]Broker {
+	brokers := make(map[int32]Broker)
+	for _, b := range brokersIn(metadata) {
+		brokers[b.ID] = b
+	}
+	leaders := make(map[kgox.TopicPartition]Broker)
+	for _, t := range metadata.Topics {
+		for _, p := range t.Partitions {
+			if leader, ok := brokers[p.Leader]; ok && t.Topic != nil {
+				leaders[kgox.TP(*t.Topic, p.Partition)] = leader
+			}
+		}
+	}
+	return leaders
+}
+
 // Leaders groups partitions by their leader, and omits those without one. It uses kgo's metadata, unless
 // refresh is true, that lacks a partition, or a leader has failed to respond.
 func (c *Channel) Leaders(ctx context.Context, parts []kgox.TopicPartition, refresh bool) map[Broker][]kgox.TopicPartition {

@@ -3,7 +3,6 @@ package fetch
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"time"
 
@@ -104,7 +103,7 @@ func (r *recovery) revive(topic string) {
 			delete(r.reviving, topic)
 			r.revived[topic] = time.Now()
 			r.mu.Unlock()
-			r.resubscribe(topic)
+			r.fetcher.subscription.renew(topic)
 			return
 		}
 		for _, tp := range dropped {
@@ -153,19 +152,9 @@ func (r *recovery) recreated(topic string) {
 	}
 	// Not on the polling goroutine, because revoking the partitions waits for the poll.
 	r.helpers.Go(func() {
-		r.resubscribe(topic)
+		r.fetcher.subscription.renew(topic)
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		delete(r.deleted, topic)
 	})
-}
-
-// resubscribe makes kgo forget a topic and consume it again.
-func (r *recovery) resubscribe(topic string) {
-	client := r.fetcher.cfg.Client
-	if !slices.Contains(client.GetConsumeTopics(), topic) {
-		return // the user has removed it
-	}
-	client.PurgeTopicsFromConsuming(topic)
-	client.AddConsumeTopics(topic)
 }

@@ -92,38 +92,60 @@ func Offsets(ctx context.Context, ch *channel.Channel, parts []kgox.TopicPartiti
 	var mu sync.Mutex
 	offsets := make(map[kgox.TopicPartition]int64, len(parts))
 	atLeaders(ctx, ch, parts, 1, func(leader channel.Broker, parts []kgox.TopicPartition) (again []kgox.TopicPartition) {
-		req := kmsg.NewPtrListOffsetsRequest()
-		req.ReplicaID = -1
-		req.IsolationLevel = int8(isolation)
-		req.TimeoutMillis = int32(ListTimeout.Milliseconds())
-		for name, numbers := range byTopic(parts) {
-			topic := kmsg.NewListOffsetsRequestTopic()
-			topic.Topic = name
-			for _, number := range numbers {
-				partition := kmsg.NewListOffsetsRequestTopicPartition()
-				partition.Partition, partition.Timestamp = number, timestamp
-				topic.Partitions = append(topic.Partitions, partition)
-			}
-			req.Topics = append(req.Topics, topic)
-		}
-		resp, err := ch.Send(ctx, channel.Normal, leader, req)
+		listed, err := ListOffsets(ctx, ch, leader, parts, timestamp, isolation)
 		if err != nil {
 			return parts
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		for _, topic := range resp.Response.(*kmsg.ListOffsetsResponse).Topics {
-			for _, partition := range topic.Partitions {
-				if tp, err := kgox.TP(topic.Topic, partition.Partition), kerr.ErrorForCode(partition.ErrorCode); err == nil {
-					offsets[tp] = partition.Offset
-				} else if kerr.IsRetriable(err) {
-					again = append(again, tp)
-				}
+		for _, tp := range parts {
+			switch result, ok := listed[tp]; {
+			case ok && result.Err == nil:
+				offsets[tp] = result.Offset
+			case kerr.IsRetriable(result.Err):
+				again = append(again, tp)
 			}
 		}
 		return again
 	})
 	return offsets
+}
+
+// Listed is a partition's result in a ListOffsets response.
+type Listed struct {
+	kgo.EpochOffset
+	Err error
+}
+
+// ListOffsets sends one request of [Offsets] to the partitions' leader, without retries.
+func ListOffsets(ctx context.Context, ch *channel.Channel, leader channel.Broker, parts []kgox.TopicPartition, timestamp int64, isolation kgox.Isolation) (map[kgox.TopicPartition]Listed, error) {
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.ReplicaID = -1
+	req.IsolationLevel = int8(isolation)
+	req.TimeoutMillis = int32(ListTimeout.Milliseconds())
+	for name, numbers := range byTopic(parts) {
+		topic := kmsg.NewListOffsetsRequestTopic()
+		topic.Topic = name
+		for _, number := range numbers {
+			partition := kmsg.NewListOffsetsRequestTopicPartition()
+			partition.Partition, partition.Timestamp = number, timestamp
+			topic.Partitions = append(topic.Partitions, partition)
+		}
+		req.Topics = append(req.Topics, topic)
+	}
+	resp, err := ch.Send(ctx, channel.Normal, leader, req)
+	if err != nil {
+		return nil, err
+	}
+
+	listed := make(map[kgox.TopicPartition]Listed, len(parts))
+	for _, topic := range resp.Response.(*kmsg.ListOffsetsResponse).Topics {
+		for _, partition := range topic.Partitions {
+			offset := kgo.EpochOffset{Epoch: partition.LeaderEpoch, Offset: partition.Offset}
+			listed[kgox.TP(topic.Topic, partition.Partition)] = Listed{offset, kerr.ErrorForCode(partition.ErrorCode)}
+		}
+	}
+	return listed, nil
 }
 
 // leaderAttempts bounds the requests for a partition whose leader fails or has moved.
@@ -165,26 +187,47 @@ func Logs(ctx context.Context, ch *channel.Channel, parts []kgox.TopicPartition,
 func EndOfEpoch(ctx context.Context, ch *channel.Channel, tp kgox.TopicPartition, epoch int32) (end int64) {
 	ctx, cancel := context.WithTimeout(ctx, ListTimeout)
 	defer cancel()
-	partition := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
-	partition.Partition, partition.LeaderEpoch = tp.Partition, epoch
-	topic := kmsg.NewOffsetForLeaderEpochRequestTopic()
-	topic.Topic = tp.Topic
-	topic.Partitions = append(topic.Partitions, partition)
-	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
-	req.ReplicaID = -1
-	req.Topics = append(req.Topics, topic)
 	end = -1
 	atLeaders(ctx, ch, []kgox.TopicPartition{tp}, 1, func(leader channel.Broker, parts []kgox.TopicPartition) (again []kgox.TopicPartition) {
-		resp, err := ch.Send(ctx, channel.Normal, leader, req)
-		if err != nil {
+		reported, ok := EndsOfEpochs(ctx, ch, leader, map[kgox.TopicPartition]int32{tp: epoch})[tp]
+		if !ok {
 			return parts
 		}
-		topics := resp.Response.(*kmsg.OffsetForLeaderEpochResponse).Topics
-		if len(topics) != 1 || len(topics[0].Partitions) != 1 || topics[0].Partitions[0].ErrorCode != 0 {
-			return parts
-		}
-		end = topics[0].Partitions[0].EndOffset
+		end = reported
 		return nil
 	})
 	return end
+}
+
+// EndsOfEpochs sends one request of [EndOfEpoch] to the partitions' leader, without retries. It omits the
+// partitions that fail. An offset is -1 if the leader does not know the epoch.
+func EndsOfEpochs(ctx context.Context, ch *channel.Channel, leader channel.Broker, epochs map[kgox.TopicPartition]int32) map[kgox.TopicPartition]int64 {
+	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
+	req.ReplicaID = -1
+	for name, numbers := range byTopic(slices.Collect(maps.Keys(epochs))) {
+		topic := kmsg.NewOffsetForLeaderEpochRequestTopic()
+		topic.Topic = name
+		for _, number := range numbers {
+			partition := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
+			partition.Partition = number
+			partition.LeaderEpoch = epochs[kgox.TP(name, number)]
+			topic.Partitions = append(topic.Partitions, partition)
+		}
+		req.Topics = append(req.Topics, topic)
+	}
+	resp, err := ch.Send(ctx, channel.Normal, leader, req)
+	if err != nil {
+		return nil
+	}
+
+	ends := make(map[kgox.TopicPartition]int64, len(epochs))
+	for _, topic := range resp.Response.(*kmsg.OffsetForLeaderEpochResponse).Topics {
+		for _, partition := range topic.Partitions {
+			tp := kgox.TP(topic.Topic, partition.Partition)
+			if _, requested := epochs[tp]; requested && partition.ErrorCode == 0 {
+				ends[tp] = partition.EndOffset
+			}
+		}
+	}
+	return ends
 }

@@ -1,0 +1,113 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/groupkit/groupkit/member/internal/catchup"
+)
+
+var (
+	errWaitsForItself = errors.New("WaitCaughtUp was called with a handler's context, and would wait for that handler: call it on another goroutine, with the context of the program")
+	errRunReturned    = errors.New("Run has returned")
+	errNotJoined      = errors.New("the member has not joined the group")
+	errAssigning      = errors.New("the member is receiving its partitions")
+)
+
+// WaitCaughtUp returns nil once the group has committed every record that the
+// member's topics held when it was called. Use it to end a batch job, or to
+// become ready after loading a cache. Call it on another goroutine than Run,
+// and give ctx a deadline; see the example.
+//
+// It only observes: the member keeps running, and may handle later records too.
+// It may be called before Run, repeatedly and concurrently.
+//
+// # What it waits for
+//
+// The topics are the subscription at the call, until one is removed from it.
+// Patterns are matched against fresh metadata, without Kafka's internal topics.
+// Every copy of a program waits for the whole group, even a copy without
+// partitions. The member must also have joined, and have reached the end of its
+// own partitions, so a rewind by [Member.Seek] or [PartitionHandler.Start]
+// prolongs the wait. A commit does not count if it is past the log's end, or
+// from a deleted topic of the same name.
+//
+// A record is finished if it was handled, skipped, dead-lettered or moved to a
+// retry topic, or if retention has deleted it; see [Config.OnOutOfRange].
+// With kgo.ReadCommitted, a partition ends before its first open transaction.
+//
+// It keeps waiting while a named topic is missing or denied, no pattern matches,
+// a partition is leaderless, paused or unassigned, or brokers are unreachable.
+//
+// # Errors
+//
+// If ctx is canceled, the error wraps ctx.Err(), and names the partitions that
+// lag or could not be seen. The call also fails if:
+//
+//   - The member has begun to close ([ErrClosed]) or has failed, or Run returns
+//     during the wait. The error wraps that of Run.
+//   - The member has stopped a partition that lags. The error wraps
+//     [PartitionStatus.Stopped].
+//   - A topic is deleted or recreated during the wait, or loses the end of its
+//     log, as in an unclean leader election.
+//   - ctx is that of one of the member's handlers, which would wait for itself.
+//
+// # Limits
+//
+//   - Retry and replay topics do not count, so retries may still be pending.
+//   - It cannot see topics that ACLs hide from a pattern.
+//   - It cannot see a rewind in a partition that this member does not own yet.
+//     A cache should therefore use a new group ID at each start.
+//   - It waits for an open transaction if aborted or compacted records directly
+//     precede it, because the member commits past those only with the next record.
+//   - With kgo.LookbackOffset, a partition without a commit gets one only with its
+//     first record. The call waits if all records are older than the lookback.
+//
+// # Requests
+//
+// A call lists the ends, and then sends nothing while the member's own
+// partitions lag. After that, all calls share one round of requests per second,
+// which needs no further ACL. It returns within 3 s of the last commit.
+func (m *Member) WaitCaughtUp(ctx context.Context) error {
+	if m.consumer.IsHandlerContext(ctx) {
+		return errWaitsForItself
+	}
+	return m.catchUp.Wait(ctx)
+}
+
+func (m *Member) newCatchUp() *catchup.Watcher {
+	retries := m.cfg.retries()
+	cfg := catchup.Config{
+		Channel: m.channel, Member: m.catchUpState, ResolveStarts: m.consumer.ResolveStarts, Obstacle: m.consumer.Obstacle,
+		IsAuxiliary: func(topic string) bool { return retries.IsAuxiliary(topic) && !slices.Contains(m.listedTopics, topic) },
+	}
+	if retries.Patterns {
+		cfg.Patterns = m.listedTopics
+	}
+	return catchup.New(cfg)
+}
+
+// catchUpState implements catchup.Config.Member. It reads the membership first, so that a member that has
+// joined is never seen without the partitions that it was assigned.
+func (m *Member) catchUpState() catchup.Member {
+	var state catchup.Member
+	switch status := m.session.Status(); {
+	case !status.Joined:
+		state.Unjoined = withCause(errNotJoined, status.Err)
+	case m.assigning.Load():
+		state.Unjoined = errAssigning
+	}
+	state.Topics = m.consumer.Topics()
+	state.Owned = m.consumer.Positions()
+	return state
+}
+
+// withCause returns err, followed by cause unless that is nil.
+func withCause(err, cause error) error {
+	if cause == nil {
+		return err
+	}
+	return fmt.Errorf("%w: %w", err, cause)
+}

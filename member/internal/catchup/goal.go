@@ -1,0 +1,251 @@
+package catchup
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+)
+
+// maxExplained is the number of topics and partitions that an error names.
+const maxExplained = 10
+
+// A goal is what one call waits for.
+type goal struct {
+	cfg       *Config
+	topics    []*topicGoal // sorted by name
+	unmatched error        // why the patterns have yet to be matched; nil without patterns
+
+	// The latest snapshot has shown a loss of records. One broker's metadata can be outdated, so the next
+	// snapshot has to show a loss too.
+	suspectsLoss bool
+}
+
+type topicGoal struct {
+	name    string
+	id      [16]byte
+	targets []*target // nil until a snapshot has shown the topic
+	unseen  error     // why the latest snapshot does not show it, or nil
+}
+
+func newGoal(cfg *Config, m Member) *goal {
+	g := &goal{cfg: cfg}
+	if cfg.Patterns != nil {
+		g.unmatched = errNotSeenYet
+		return g
+	}
+	names := slices.Sorted(slices.Values(m.Topics))
+	g.addTopics(slices.DeleteFunc(names, cfg.IsAuxiliary))
+	return g
+}
+
+func (g *goal) addTopics(names []string) {
+	for _, name := range names {
+		g.topics = append(g.topics, &topicGoal{name: name, unseen: errNotSeenYet})
+	}
+}
+
+// subscribed returns the topics that the member has not removed from its subscription.
+func (g *goal) subscribed(m Member) []*topicGoal {
+	if g.cfg.Patterns != nil {
+		return g.topics
+	}
+	names := slices.Sorted(slices.Values(m.Topics))
+	return slices.DeleteFunc(slices.Clone(g.topics), func(topic *topicGoal) bool {
+		_, found := slices.BinarySearch(names, topic.name)
+		return !found
+	})
+}
+
+// lagging yields the member's own partitions that have not committed their end.
+func (g *goal) lagging(m Member) iter.Seq2[*target, Owned] {
+	return func(yield func(*target, Owned) bool) {
+		for _, topic := range g.subscribed(m) {
+			for _, t := range topic.targets {
+				own, isOwned := m.Owned[t.id]
+				if isOwned && t.lags(own) && !yield(t, own) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// checkStopped returns an error if the member has stopped a partition that lags.
+func (g *goal) checkStopped(m Member) error {
+	for t, own := range g.lagging(m) {
+		if own.Stopped != nil && own.Position < t.log.End {
+			return fmt.Errorf("the member has stopped %s before offset %d: %w", t.name(), t.log.End, own.Stopped)
+		}
+	}
+	return nil
+}
+
+// needsSnapshot reports whether the goal has anything to learn from the brokers.
+func (g *goal) needsSnapshot(m Member) bool {
+	if g.suspectsLoss || !g.isListed(m) {
+		return true
+	}
+	for t, own := range g.lagging(m) {
+		// The high watermark is the lower one if the log was truncated or recreated, which a snapshot then shows.
+		hasWork := own.Position < 0 || own.Position < min(t.log.End, own.HighWatermark)
+		if hasWork && !own.Unresolved {
+			return false
+		}
+	}
+	return true
+}
+
+// isListed reports whether all partitions and their ends are known.
+func (g *goal) isListed(m Member) bool {
+	for _, topic := range g.subscribed(m) {
+		isUnlisted := func(t *target) bool { return !t.listed }
+		if topic.targets == nil || slices.ContainsFunc(topic.targets, isUnlisted) {
+			return false
+		}
+	}
+	return g.unmatched == nil
+}
+
+// query returns what the next snapshot has to contain.
+func (g *goal) query(m Member) query {
+	q := newQuery()
+	q.matchPatterns = g.unmatched != nil
+	q.listBounds = !g.isListed(m)
+	for _, own := range g.lagging(m) {
+		q.resolveStarts = q.resolveStarts || own.Unresolved
+	}
+	for _, topic := range g.subscribed(m) {
+		q.topics[topic.name] = true
+		for _, t := range topic.targets {
+			if t.hasRecords() && t.epoch >= 0 {
+				q.epochs[t.id] = t.epoch
+			}
+		}
+	}
+	return q
+}
+
+// observe applies a snapshot of the goal's query. It returns an error if records that the goal waits for are lost.
+func (g *goal) observe(s snapshot, m Member) error {
+	switch {
+	case g.unmatched == nil:
+	case len(s.matches) > 0:
+		g.unmatched = nil
+		g.addTopics(s.matches)
+	default:
+		g.unmatched = cmp.Or(s.metadataErr, fmt.Errorf("no topic that the member may describe matches %q", g.cfg.Patterns))
+	}
+
+	for _, topic := range g.topics {
+		topic.unseen = errNotSeenYet // also for one that is added to the subscription again
+	}
+	var lost error
+	for _, topic := range g.subscribed(m) {
+		lost = cmp.Or(lost, topic.observe(s))
+	}
+	if lost != nil && g.suspectsLoss {
+		return lost
+	}
+	g.suspectsLoss = lost != nil
+	return nil
+}
+
+func (topic *topicGoal) observe(s snapshot) (lost error) {
+	state, ok := s.topics[topic.name]
+	wasSeen := topic.targets != nil
+	bothHaveIDs := topic.id != [16]byte{} && state.id != [16]byte{}
+	switch {
+	case wasSeen && errors.Is(state.err, kerr.UnknownTopicOrPartition):
+		topic.unseen = state.err
+		return fmt.Errorf("topic %q was deleted during the wait", topic.name)
+	case bothHaveIDs && state.id != topic.id:
+		topic.unseen = kerr.InconsistentTopicID
+		return fmt.Errorf("topic %q was deleted and recreated during the wait", topic.name)
+	case !ok || state.err != nil || state.partitions == 0:
+		topic.unseen = cmp.Or(s.metadataErr, state.err, errNotSeenYet)
+		return nil
+	}
+
+	topic.unseen = nil
+	if !wasSeen {
+		topic.id = state.id
+		for number := range state.partitions {
+			topic.targets = append(topic.targets, &target{id: kgox.TP(topic.name, number)})
+		}
+	}
+	for _, t := range topic.targets {
+		lost = cmp.Or(lost, t.observe(s, topic.id))
+	}
+	return lost
+}
+
+// isReached reports whether the wait is over. Call it right after observe.
+func (g *goal) isReached(m Member) bool {
+	for range g.lagging(m) {
+		return false
+	}
+	isPending := func(t *target) bool { return t.pending != nil }
+	for _, topic := range g.subscribed(m) {
+		if topic.unseen != nil || slices.ContainsFunc(topic.targets, isPending) {
+			return false
+		}
+	}
+	return g.unmatched == nil && m.Unjoined == nil
+}
+
+// explain adds to cause what the goal still waits for. The reasons are only text, because a request's timeout
+// must not look like that of the caller.
+func (g *goal) explain(cause error, m Member) error {
+	var reasons []string
+	for _, err := range []error{m.Unjoined, g.unmatched} {
+		if err != nil {
+			reasons = append(reasons, err.Error())
+		}
+	}
+	for _, topic := range g.subscribed(m) {
+		if topic.unseen != nil {
+			reasons = append(reasons, fmt.Sprintf("topic %q: %v", topic.name, topic.unseen))
+		}
+	}
+	explained := make(map[*target]bool)
+	for t, own := range g.lagging(m) {
+		explained[t] = true
+		reasons = append(reasons, t.name()+": "+g.explainOwn(t, own))
+	}
+	for _, topic := range g.subscribed(m) {
+		for _, t := range topic.targets {
+			if t.pending != nil && topic.unseen == nil && !explained[t] {
+				reasons = append(reasons, t.name()+": "+t.pending.Error())
+			}
+		}
+	}
+
+	if len(reasons) == 0 {
+		return cause
+	}
+	if omitted := len(reasons) - maxExplained; omitted > 0 {
+		reasons = append(reasons[:maxExplained], fmt.Sprintf("and %d more", omitted))
+	}
+	return fmt.Errorf("%w: %s", cause, strings.Join(reasons, "; "))
+}
+
+func (g *goal) explainOwn(t *target, own Owned) string {
+	text := fmt.Sprintf("this member is at offset %d of %d", own.Position, t.log.End)
+	switch {
+	case own.Position < 0:
+		text = "this member has no position yet"
+	case own.Position >= t.log.End:
+		text = fmt.Sprintf("this member has not committed offset %d yet", own.Position)
+	}
+	if err := g.cfg.Obstacle(t.id); err != nil {
+		text += fmt.Sprintf(" (%v)", err)
+	}
+	return text
+}

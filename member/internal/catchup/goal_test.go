@@ -1,0 +1,166 @@
+package catchup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/request"
+)
+
+var (
+	first   = kgox.TP("t", 0)
+	topicID = [16]byte{1}
+)
+
+func subscriber(owned map[kgox.TopicPartition]Owned) Member {
+	return Member{Topics: []string{"t", "retries"}, Owned: owned}
+}
+
+func newTestGoal() *goal {
+	return newGoal(&Config{
+		IsAuxiliary: func(topic string) bool { return topic == "retries" },
+		Obstacle:    func(kgox.TopicPartition) error { return nil },
+	}, subscriber(nil))
+}
+
+// A change alters the snapshot of one partition, which has the offsets up to 10, is in epoch 3, and has no commit.
+type change func(*snapshot, *logState)
+
+func snapshotWith(changes ...change) snapshot {
+	s := snapshot{cluster: "c", topics: map[string]topicState{"t": {id: topicID, partitions: 1}}}
+	log := logState{highWatermark: 10, epoch: 3, visible: &kgox.Log{End: 10}}
+	for _, apply := range changes {
+		apply(&s, &log)
+	}
+	s.logs = map[kgox.TopicPartition]logState{first: log}
+	return s
+}
+
+func committed(offset int64, metadata memberbytes.OffsetMetadata) change {
+	return func(s *snapshot, _ *logState) {
+		s.commits = map[kgox.TopicPartition]request.Commit{first: {EpochOffset: kgo.EpochOffset{Offset: offset}, Metadata: metadata}}
+	}
+}
+
+func endsAt(offset int64) change {
+	return func(_ *snapshot, log *logState) {
+		log.highWatermark = offset
+		log.visible.End = offset
+	}
+}
+
+func inEpoch(epoch int32, earlier *kgo.EpochOffset) change {
+	return func(_ *snapshot, log *logState) {
+		log.epoch = epoch
+		log.earlier = earlier
+	}
+}
+
+func withTopic(state topicState) change {
+	return func(s *snapshot, _ *logState) { s.topics["t"] = state }
+}
+
+func TestGoalJudgesSnapshots(t *testing.T) {
+	done := committed(10, "")
+	missing := withTopic(topicState{err: kerr.UnknownTopicOrPartition})
+	recreated := withTopic(topicState{id: [16]byte{2}, partitions: 1})
+	regrown := inEpoch(4, &kgo.EpochOffset{Epoch: 3, Offset: 7})
+	former := memberbytes.OffsetMetadata("m").WithTopicID(memberbytes.TopicOffset{Cluster: "c", TopicID: [16]byte{2}, Offset: 10})
+	for name, c := range map[string]struct {
+		snapshots [][]change
+		want      string // "reached", or the start of "waits: " or "fails: " with a reason
+	}{
+		"committed":          {[][]change{{done}}, "reached"},
+		"one record short":   {[][]change{{committed(9, "")}}, "waits: t[0]: the group was at offset 9 of 10"},
+		"no commit":          {[][]change{{}}, "waits: t[0]: the group has no committed offset"},
+		"later records":      {[][]change{{}, {done, endsAt(50)}}, "reached"},
+		"expired":            {[][]change{{func(_ *snapshot, log *logState) { log.visible.Start = 10 }}}, "reached"},
+		"open transaction":   {[][]change{{committed(4, ""), func(_ *snapshot, log *logState) { log.visible.End = 4 }}}, "reached"},
+		"past the end":       {[][]change{{committed(11, "")}}, "waits: t[0]: the committed offset 11 is past"},
+		"of a deleted topic": {[][]change{{committed(10, former)}}, "waits: t[0]: the committed offset 10 belongs to a deleted topic"},
+		"no coordinator":     {[][]change{{done}, {func(s *snapshot, _ *logState) { s.commitsErr = kerr.NotCoordinator }}}, "waits: t[0]: cannot fetch"},
+		"no leader":          {[][]change{{}, {done, func(_ *snapshot, log *logState) { log.err = kerr.LeaderNotAvailable }}}, "waits: t[0]: cannot list"},
+
+		"not created yet":        {[][]change{{missing}, {missing}}, `waits: topic "t": UNKNOWN_TOPIC`},
+		"created later":          {[][]change{{missing}, {done}}, "reached"},
+		"one outdated broker":    {[][]change{{}, {missing}, {done}}, "reached"},
+		"deleted":                {[][]change{{}, {missing}, {missing}}, `fails: topic "t" was deleted during`},
+		"recreated, seen once":   {[][]change{{}, {recreated, done}}, `waits: topic "t"`},
+		"recreated":              {[][]change{{}, {recreated, done}, {recreated, done}}, `fails: topic "t" was deleted and recreated`},
+		"truncated":              {[][]change{{}, {endsAt(7)}, {endsAt(7)}}, "fails: t[0]: the log was truncated during the wait, from offset 10 to 7"},
+		"truncated and regrown":  {[][]change{{}, {regrown, done}, {regrown, done}}, "fails: t[0]: the log was truncated"},
+		"a clean election":       {[][]change{{}, {done, inEpoch(4, &kgo.EpochOffset{Epoch: 3, Offset: 10})}}, "reached"},
+		"an unverified election": {[][]change{{}, {done, inEpoch(4, nil)}}, "waits: t[0]: its new leader"},
+		"another goal's epoch":   {[][]change{{}, {done, inEpoch(4, &kgo.EpochOffset{Epoch: 2, Offset: 10})}}, "waits: t[0]: its new leader"},
+		"a former leader":        {[][]change{{}, {endsAt(7), inEpoch(2, nil)}, {endsAt(7), inEpoch(2, nil)}}, "waits: t[0]: only a former leader"},
+		"no epochs":              {[][]change{{}, {done, inEpoch(-1, nil)}}, "reached"},
+	} {
+		g, m := newTestGoal(), subscriber(nil)
+		var err error
+		for _, changes := range c.snapshots {
+			if err == nil {
+				err = g.observe(snapshotWith(changes...), m)
+			}
+		}
+		got := g.explain(errors.New("waits"), m).Error()
+		if err != nil {
+			got = "fails: " + err.Error()
+		} else if g.isReached(m) {
+			got = "reached"
+		}
+		if !strings.HasPrefix(got, c.want) {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestGoalFollowsTheMembersOwnPartitions(t *testing.T) {
+	stop := errors.New("stopped")
+	for name, c := range map[string]struct {
+		own                           Owned
+		reached, needsSnapshot, fails bool
+	}{
+		"at the end":         {own: Owned{Position: 10, Committed: 10, HighWatermark: 50}, reached: true, needsSnapshot: true},
+		"unknown position":   {own: Owned{Position: -1, Committed: 10, HighWatermark: -1}},
+		"rewound":            {own: Owned{Position: 3, Committed: 10, HighWatermark: 10}},
+		"yet to commit":      {own: Owned{Position: 10, Committed: 3, HighWatermark: 10}, needsSnapshot: true},
+		"a shorter log":      {own: Owned{Position: 7, Committed: 7, HighWatermark: 7}, needsSnapshot: true},
+		"stopped before":     {own: Owned{Position: 9, Committed: 9, HighWatermark: 10, Stopped: stop}, fails: true},
+		"stopped at the end": {own: Owned{Position: 10, Committed: 9, HighWatermark: 50, Stopped: stop}, needsSnapshot: true},
+	} {
+		g, m := newTestGoal(), subscriber(map[kgox.TopicPartition]Owned{first: c.own})
+		if err := g.observe(snapshotWith(committed(10, "")), m); err != nil {
+			t.Fatal(err)
+		}
+		got := fmt.Sprint(g.isReached(m), g.needsSnapshot(m), errors.Is(g.checkStopped(m), stop))
+		if want := fmt.Sprint(c.reached, c.needsSnapshot, c.fails); got != want {
+			t.Errorf("%s: got %s for reached, needs a snapshot and fails, want %s", name, got, want)
+		}
+	}
+}
+
+func TestGoalWaitsUntilTheMemberHasJoined(t *testing.T) {
+	g, m := newTestGoal(), subscriber(nil)
+	m.Unjoined = errors.New("not joined")
+	if err := g.observe(snapshotWith(committed(10, "")), m); err != nil || g.isReached(m) {
+		t.Errorf("got %v and reached: %t, want the goal to wait", err, g.isReached(m))
+	}
+}
+
+func TestGoalNamesAFewPartitions(t *testing.T) {
+	g, m := newTestGoal(), subscriber(nil)
+	if err := g.observe(snapshotWith(withTopic(topicState{partitions: 1000})), m); err != nil {
+		t.Fatal(err)
+	}
+	if got := g.explain(context.Canceled, m).Error(); !strings.HasSuffix(got, "; and 990 more") {
+		t.Errorf("got %q, want ten partitions and the number of the others", got)
+	}
+}

@@ -1,0 +1,344 @@
+package members
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/member"
+)
+
+// obstacleTime is how long an obstacle lasts after the last copy has started.
+const obstacleTime = 20 * time.Second
+
+// An event is something that happens to a job. All functions are optional.
+type event struct {
+	name      string
+	adapt     func(*job)
+	prepare   func(*world) // replaces world.fill
+	configure func(*member.Config)
+	begin     func(*process)           // before the process runs
+	end       func(*world, []*process) // after obstacleTime
+	runsLate  bool                     // Run is called only after obstacleTime
+}
+
+// obstacles returns the events that delay a job, but let it finish. Each has state, and serves one job.
+func obstacles() []event {
+	var fault *kfake.FaultHandle
+	removeFault := func(*world, []*process) { fault.Remove() }
+	var withhold atomic.Bool
+	named := func(j *job) {
+		j.Patterns = false
+		j.Log = plainLog
+	}
+	return []event{
+		{name: "nothing"},
+		{name: "nothing"},
+		{name: "nothing"},
+		{name: "nothing"},
+		{name: "Run is called late", runsLate: true, end: func(_ *world, all []*process) {
+			for _, p := range all {
+				p.run()
+			}
+		}},
+		{
+			name: "a named topic is missing", adapt: named,
+			prepare: func(w *world) {
+				w.fill()
+				w.topics = append(w.topics, otherTopic)
+			},
+			end: func(w *world, _ []*process) { w.fillOther() },
+		},
+		{
+			name: "a named topic is denied", adapt: named, end: removeFault,
+			prepare: func(w *world) {
+				w.fill()
+				w.fillOther()
+				w.topics = append(w.topics, otherTopic)
+				fault = w.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata, kmsg.Fetch}, Topic: otherTopic, Err: kerr.TopicAuthorizationFailed, Count: -1})
+			},
+		},
+		{
+			name: "a topic is removed from the subscription", adapt: named,
+			prepare: func(w *world) {
+				w.fill()
+				w.topics = append(w.topics, otherTopic)
+			},
+			end: func(_ *world, all []*process) {
+				for _, p := range all {
+					p.Client().PurgeTopicsFromConsuming(otherTopic)
+				}
+			},
+		},
+		{
+			name: "no pattern matches",
+			adapt: func(j *job) {
+				plainly(j)
+				j.Patterns = true
+				j.Handler = each
+			},
+			prepare: func(w *world) {
+				w.must(w.cluster.CreateTopic("orders.excluded", 1, nil))
+				w.write(w.client, kgox.TP("orders.excluded", 0), "excluded", 1)
+			},
+			end: func(w *world, _ []*process) {
+				// No copy may see the topic before it has its records.
+				hidden := w.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: topic, Err: kerr.LeaderNotAvailable, Count: -1})
+				w.fill()
+				hidden.Remove()
+			},
+		},
+		{
+			name: "a partition is leaderless", end: removeFault,
+			prepare: func(w *world) {
+				w.fill()
+				fault = w.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets, kmsg.Fetch}, Topic: topic, Partitions: []int32{0}, Err: kerr.LeaderNotAvailable, Count: -1})
+			},
+		},
+		{
+			name: "the partitions are paused, and their leaders move", adapt: withRecords,
+			begin: func(p *process) { p.PauseAll() },
+			end: func(w *world, all []*process) {
+				w.cluster.ShufflePartitionLeaders()
+				for _, p := range all {
+					p.ResumeAll()
+				}
+			},
+		},
+		{
+			name: "a partition is unassigned",
+			adapt: func(j *job) {
+				j.KIP848 = false
+				if j.Handler == retryTopics {
+					j.Handler = each
+				}
+			},
+			prepare: func(w *world) {
+				w.fill()
+				withhold.Store(true)
+			},
+			configure: func(cfg *member.Config) { cfg.Protocols = []member.Protocol{{Assignor: withholding(&withhold)}} },
+			end: func(_ *world, all []*process) {
+				withhold.Store(false)
+				for _, p := range all {
+					p.Replan("test")
+				}
+			},
+		},
+		{
+			name:  "the brokers are unreachable",
+			adapt: func(j *job) { j.Live = false },
+			prepare: func(w *world) {
+				w.fill()
+				w.cluster.Refuse()
+			},
+			end: func(w *world, _ []*process) { w.cluster.Recover() },
+		},
+		{
+			name: "Start rewinds",
+			adapt: func(j *job) {
+				plainly(j)
+				j.Handler = stateful
+				j.Copies = 1 // a copy cannot see the rewinds of another
+			},
+			prepare: func(w *world) {
+				w.rewinds = true
+				fillAndCommit(w)
+			},
+		},
+	}
+}
+
+func withRecords(j *job) {
+	if j.Log == startAtEnd {
+		j.Log = plainLog
+	}
+}
+
+// fillAndCommit commits all records, although they are owed.
+func fillAndCommit(w *world) {
+	w.fill()
+	for tp, end := range w.ends() {
+		w.commit(tp, end, "")
+	}
+}
+
+func TestCaughtUpInRandomJobs(t *testing.T) {
+	for r := range randomtest.Cases(t, randomtest.Size(40, 200)) {
+		e := pick(r, obstacles()...)
+		j := drawJob(r, e)
+		kafkatest.InVirtualTime(t, func(t *testing.T) {
+			defer logIfFailed(t, j)
+			finishJob(newWorld(t, r, j), e)
+		})
+	}
+}
+
+func logIfFailed(t *testing.T, j job) {
+	if t.Failed() {
+		t.Logf("%+v", j)
+	}
+}
+
+// finishJob runs each copy until its calls have returned, and checks their results.
+func finishJob(w *world, e event) {
+	if e.prepare != nil {
+		e.prepare(w)
+	} else {
+		w.fill()
+	}
+	var traffic, copies sync.WaitGroup
+	defer traffic.Wait()
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
+	defer cancel()
+	if w.job.Live {
+		traffic.Go(func() { w.sendTraffic(ctx) })
+	}
+
+	var obstructed atomic.Bool
+	obstructed.Store(e.end != nil)
+	var survivors []*process
+	for i := range w.job.Copies {
+		p := w.newProcess(e.configure)
+		if e.begin != nil {
+			e.begin(p)
+		}
+		if !e.runsLate {
+			p.run()
+		}
+		if w.job.Crash && i == 0 {
+			time.Sleep(500 * time.Millisecond)
+			p.crash()
+			continue
+		}
+		survivors = append(survivors, p)
+		copies.Go(func() { p.finish(ctx, &obstructed) })
+		time.Sleep(w.job.StartGap)
+	}
+
+	whileListing := 2 // the calls of one copy span a second
+	if e.end != nil {
+		time.Sleep(obstacleTime)
+		obstructed.Store(false)
+		e.end(w, survivors)
+	}
+	if hidesEnds(e) {
+		whileListing += int((obstacleTime + 3*w.job.StartGap).Seconds())
+	}
+	copies.Wait()
+	for _, p := range survivors {
+		p.checkRequests(whileListing)
+	}
+}
+
+// hidesEnds reports whether some ends cannot be listed during an obstacle.
+func hidesEnds(e event) bool { return e.end != nil && e.prepare != nil && e.configure == nil }
+
+// finish makes the job's concurrent calls, and then exits.
+func (p *process) finish(ctx context.Context, obstructed *atomic.Bool) {
+	var calls sync.WaitGroup
+	for range p.w.job.Calls {
+		calls.Go(func() { p.checkCall(ctx, obstructed) })
+		time.Sleep(300 * time.Millisecond)
+	}
+	calls.Wait()
+	p.exit()
+}
+
+// checkCall checks that a call returns nil, and neither early nor late.
+func (p *process) checkCall(ctx context.Context, obstructed *atomic.Bool) {
+	t, w := p.w.t, p.w
+	result := make(chan error, 1)
+	go func() {
+		err := p.WaitCaughtUp(ctx)
+		if err == nil && obstructed.Load() && w.job.Log != startAtEnd {
+			t.Error("got nil during the obstacle, want the call to wait")
+		}
+		if waiting := w.waiting(); err == nil && waiting != nil {
+			t.Errorf("got nil, but %v", waiting)
+		}
+		result <- err
+	}()
+
+	// The ends are those of a moment soon after the call, or after the brokers have begun to respond.
+	listedBy := time.Now().Add(2 * time.Second)
+	ends := w.ends()
+	due := time.Now()
+	for {
+		select {
+		case err := <-result:
+			if err != nil {
+				t.Errorf("got %v, want nil", err)
+			} else if late := time.Since(due); late > 3*time.Second {
+				t.Errorf("got nil %s after the last commit, want at most 3s", late)
+			}
+			return
+		case <-time.After(200 * time.Millisecond):
+		}
+		if obstructed.Load() {
+			listedBy = time.Now().Add(2 * time.Second)
+		}
+		if time.Now().Before(listedBy) {
+			ends = w.ends()
+		}
+		if obstructed.Load() || w.waiting() != nil || !p.hasReached(ends) {
+			due = time.Now()
+		}
+	}
+}
+
+// hasReached reports whether the member has joined, and both the group and the member are at the ends.
+func (p *process) hasReached(ends map[kgox.TopicPartition]int64) bool {
+	commits := p.w.commits()
+	for tp, end := range ends {
+		if commits[tp] < end {
+			return false
+		}
+	}
+	for _, status := range p.Partitions() {
+		if end, ok := ends[kgox.TP(status.Topic, status.Partition)]; ok && status.Position < end {
+			return false
+		}
+	}
+	return p.Health().State != member.HealthJoining
+}
+
+func TestCaughtUpWaitsForASeek(t *testing.T) {
+	for r := range randomtest.Cases(t, 5) {
+		j := drawJob(r, event{adapt: func(j *job) {
+			plainly(j)
+			j.Copies = 1
+			j.Handler = pick(r, each, batch, byKey, sink, stateful)
+		}})
+		kafkatest.InVirtualTime(t, func(t *testing.T) {
+			defer logIfFailed(t, j)
+			w := newWorld(t, r, j)
+			fillAndCommit(w)
+			p := w.newProcess(nil)
+			p.run()
+			time.Sleep(10 * time.Second)
+
+			// The group's commit stays at the end.
+			rejected := w.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetCommit}, Err: kerr.CoordinatorLoadInProgress, Count: -1})
+			time.AfterFunc(5*time.Second, rejected.Remove)
+			p.PauseAll()
+			time.AfterFunc(3*time.Second, p.ResumeAll)
+			for _, status := range p.Partitions() {
+				w.must(p.Seek(topic, status.Partition, 0))
+			}
+			ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
+			defer cancel()
+			w.must(p.WaitCaughtUp(ctx))
+			w.must(w.waiting())
+		})
+	}
+}

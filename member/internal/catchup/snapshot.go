@@ -1,0 +1,268 @@
+package catchup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/channel"
+	"github.com/groupkit/groupkit/member/internal/request"
+)
+
+// stepTimeout bounds each step of a snapshot: the commits, the metadata and the logs.
+const stepTimeout = 10 * time.Second
+
+// A query says what a snapshot has to contain.
+type query struct {
+	topics        map[string]bool
+	matchPatterns bool                          // also the topics that the patterns match
+	listBounds    bool                          // see logState.visible
+	resolveStarts bool                          // first; see Owned.Unresolved
+	epochs        map[kgox.TopicPartition]int32 // the last known leader epochs; see logState.earlier
+}
+
+func newQuery() query {
+	return query{topics: make(map[string]bool), epochs: make(map[kgox.TopicPartition]int32)}
+}
+
+// add merges the query of another goal. If two epochs differ, the goal with the later one needs another snapshot.
+func (q *query) add(other query) {
+	maps.Copy(q.topics, other.topics)
+	q.matchPatterns = q.matchPatterns || other.matchPatterns
+	q.listBounds = q.listBounds || other.listBounds
+	q.resolveStarts = q.resolveStarts || other.resolveStarts
+	for tp, epoch := range other.epochs {
+		if present, ok := q.epochs[tp]; !ok || epoch < present {
+			q.epochs[tp] = epoch
+		}
+	}
+}
+
+// A snapshot is what the brokers have reported for a query.
+type snapshot struct {
+	commits    map[kgox.TopicPartition]request.Commit
+	commitsErr error
+
+	cluster     string
+	topics      map[string]topicState
+	matches     []string // of the patterns, if the query has asked for them
+	metadataErr error
+
+	logs map[kgox.TopicPartition]logState // of each partition in topics
+}
+
+type topicState struct {
+	id         [16]byte // zero before Kafka 2.8
+	partitions int32
+	err        error
+}
+
+type logState struct {
+	highWatermark int64
+	epoch         int32            // of the leader; -1 if it is unknown
+	visible       *kgox.Log        // the offsets at the member's isolation level, with query.listBounds
+	earlier       *kgo.EpochOffset // the end of the query's epoch, if that is over; the offset is -1 if it is unknown
+	err           error
+}
+
+// takeSnapshot sends one round of requests. The commits come first, so that a valid commit is never past the
+// high watermark, and a topic that is recreated meanwhile shows its new ID.
+func takeSnapshot(ctx context.Context, cfg *Config, q query) (s snapshot) {
+	s.commits, s.commitsErr = fetchCommits(ctx, cfg.Channel)
+	metadata, err := fetchMetadata(ctx, cfg.Channel, q)
+	if err != nil {
+		s.metadataErr = fmt.Errorf("cannot fetch the metadata: %w", err)
+		return s
+	}
+	s.addTopics(cfg, q, metadata)
+	leaders := s.groupByLeader(channel.LeadersIn(metadata))
+	s.addLogs(ctx, cfg.Channel, q, leaders)
+	return s
+}
+
+func fetchCommits(ctx context.Context, ch *channel.Channel) (map[kgox.TopicPartition]request.Commit, error) {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	all, err := request.Commits(ctx, ch, nil)
+	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+		return nil, err
+	}
+	commits := make(map[kgox.TopicPartition]request.Commit, len(all))
+	for _, c := range all {
+		commits[c.TopicPartition] = c
+	}
+	return commits, nil
+}
+
+func fetchMetadata(ctx context.Context, ch *channel.Channel, q query) (*kmsg.MetadataResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	req := kgox.MetadataRequest(slices.Collect(maps.Keys(q.topics))...)
+	if q.matchPatterns {
+		req.Topics = nil // all
+	}
+	return req.RequestWith(ctx, ch)
+}
+
+// addTopics keeps the topics of the query. One that the response omits is missing from the snapshot too.
+func (s *snapshot) addTopics(cfg *Config, q query, metadata *kmsg.MetadataResponse) {
+	if metadata.ClusterID != nil {
+		s.cluster = *metadata.ClusterID
+	}
+	if q.matchPatterns {
+		s.matches = matchingTopics(cfg, metadata)
+	}
+	s.topics = make(map[string]topicState)
+	for _, t := range metadata.Topics {
+		if t.Topic == nil {
+			continue
+		}
+		_, matches := slices.BinarySearch(s.matches, *t.Topic)
+		if matches || q.topics[*t.Topic] {
+			s.topics[*t.Topic] = topicState{id: t.TopicID, partitions: int32(len(t.Partitions)), err: kerr.ErrorForCode(t.ErrorCode)}
+		}
+	}
+}
+
+// matchingTopics applies the patterns as kgo does, and sorts the result.
+func matchingTopics(cfg *Config, metadata *kmsg.MetadataResponse) (names []string) {
+	isIncluded := matcher(cfg.Patterns)
+	isExcluded := matcher(kgox.Value[[]string](cfg.Channel.Client(), kgo.ConsumeExcludeTopics))
+	for _, t := range metadata.Topics {
+		if t.Topic == nil || t.IsInternal {
+			continue
+		}
+		if name := *t.Topic; isIncluded(name) && !isExcluded(name) && !cfg.IsAuxiliary(name) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// matcher returns a function that reports whether any of the patterns matches a name.
+func matcher(patterns []string) func(name string) bool {
+	var compiled []*regexp.Regexp
+	for _, pattern := range patterns {
+		compiled = append(compiled, regexp.MustCompile(pattern)) // kgo has validated it
+	}
+	return func(name string) bool {
+		return slices.ContainsFunc(compiled, func(r *regexp.Regexp) bool { return r.MatchString(name) })
+	}
+}
+
+// groupByLeader returns the partitions of each leader, and records an error for those without one.
+func (s *snapshot) groupByLeader(leaderOf map[kgox.TopicPartition]channel.Broker) map[channel.Broker][]kgox.TopicPartition {
+	s.logs = make(map[kgox.TopicPartition]logState)
+	leaders := make(map[channel.Broker][]kgox.TopicPartition)
+	for name, t := range s.topics {
+		for number := range t.partitions {
+			tp := kgox.TP(name, number)
+			if leader, ok := leaderOf[tp]; ok {
+				leaders[leader] = append(leaders[leader], tp)
+			} else {
+				s.logs[tp] = logState{err: kerr.LeaderNotAvailable}
+			}
+		}
+	}
+	return leaders
+}
+
+func (s *snapshot) addLogs(ctx context.Context, ch *channel.Channel, q query, leaders map[channel.Broker][]kgox.TopicPartition) {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	var mu sync.Mutex
+	var all sync.WaitGroup
+	for leader, parts := range leaders {
+		all.Go(func() {
+			logs := listLogs(ctx, ch, leader, parts, q.listBounds)
+			addEpochEnds(ctx, ch, leader, logs, q.epochs)
+			mu.Lock()
+			defer mu.Unlock()
+			maps.Copy(s.logs, logs)
+		})
+	}
+	all.Wait()
+}
+
+// listLogs returns the state of each partition at its leader.
+func listLogs(ctx context.Context, ch *channel.Channel, leader channel.Broker, parts []kgox.TopicPartition, withBounds bool) map[kgox.TopicPartition]logState {
+	failures := make(map[kgox.TopicPartition]error)
+	list := func(timestamp int64, isolation kgox.Isolation) map[kgox.TopicPartition]request.Listed {
+		listed, err := request.ListOffsets(ctx, ch, leader, parts, timestamp, isolation)
+		for _, tp := range parts {
+			if failures[tp] == nil {
+				failures[tp] = listingError(listed, tp, err)
+			}
+		}
+		return listed
+	}
+
+	highWatermarks := list(kgox.AtEnd, kgox.ReadUncommitted)
+	ends := highWatermarks
+	var starts map[kgox.TopicPartition]request.Listed
+	if withBounds {
+		if isolation := kgox.IsolationOf(ch.Client()); isolation == kgox.ReadCommitted {
+			ends = list(kgox.AtEnd, isolation)
+		}
+		starts = list(kgox.AtStart, kgox.ReadUncommitted)
+	}
+
+	logs := make(map[kgox.TopicPartition]logState, len(parts))
+	for _, tp := range parts {
+		log := logState{highWatermark: highWatermarks[tp].Offset, epoch: highWatermarks[tp].Epoch}
+		if err := failures[tp]; err != nil {
+			log.err = fmt.Errorf("broker %d: %w", leader.ID, err)
+		}
+		if withBounds {
+			// The last stable offset was listed later, and may have passed the high watermark.
+			log.visible = &kgox.Log{Start: starts[tp].Offset, End: min(ends[tp].Offset, log.highWatermark)}
+		}
+		logs[tp] = log
+	}
+	return logs
+}
+
+var errNoOffset = errors.New("the response has no offset for the partition")
+
+// listingError returns why a request with the given results has no offset for a partition, or nil.
+func listingError(listed map[kgox.TopicPartition]request.Listed, tp kgox.TopicPartition, err error) error {
+	result, ok := listed[tp]
+	switch {
+	case err != nil:
+		return err
+	case result.Err != nil:
+		return result.Err
+	case !ok || result.Offset < 0:
+		return errNoOffset
+	}
+	return nil
+}
+
+// addEpochEnds sets logState.earlier for the partitions that have had an election since their known epoch.
+func addEpochEnds(ctx context.Context, ch *channel.Channel, leader channel.Broker, logs map[kgox.TopicPartition]logState, known map[kgox.TopicPartition]int32) {
+	over := make(map[kgox.TopicPartition]int32)
+	for tp, log := range logs {
+		if epoch, ok := known[tp]; ok && log.err == nil && epoch < log.epoch {
+			over[tp] = epoch
+		}
+	}
+	if len(over) == 0 {
+		return
+	}
+	for tp, end := range request.EndsOfEpochs(ctx, ch, leader, over) {
+		log := logs[tp]
+		log.earlier = &kgo.EpochOffset{Epoch: over[tp], Offset: end}
+		logs[tp] = log
+	}
+}
