@@ -3333,3 +3333,7 @@ func TestAPIOf_fa8742f0(t *testing.T) {
 func TestAPIOf_eab34122(t *testing.T) {
 	var _ func() inspect.Option = inspect.SkipTopicConfigs
 }
+
+func TestAPIOf_21e6554d(t *testing.T) {
+	var _ *bool = &new(inspect.GroupDetails).WholeTopics
+}

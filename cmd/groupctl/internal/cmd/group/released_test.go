@@ -11,7 +11,7 @@ import (
 
 // Each release wrote its files with group reset --save-plan, and then --plan --execute --save.
 func TestResetFilesOfReleasesAreReadWhole(t *testing.T) {
-	for _, release := range []string{"59eaf87", "b3276e33", "55ba338f", "be254bb6", "aacd1e87", "fc8c733c", "64e7f8d4", "26b1b8a6", "fa8742f0", "eab34122"} {
+	for _, release := range []string{"59eaf87", "b3276e33", "55ba338f", "be254bb6", "aacd1e87", "fc8c733c", "64e7f8d4", "26b1b8a6", "fa8742f0", "eab34122", "21e6554d"} {
 		folder := filepath.Join("../../../testdata/released", release)
 		planPath, undoPath := filepath.Join(folder, "reset-plan.json"), filepath.Join(folder, "reset-undo.json")
 		plan, planErr := readPlan(t.Context(), input{flag: "plan", path: planPath}, "old")
