@@ -102,6 +102,13 @@ type Member struct {
 //     the handler returns nil, the input is committed without the output, and
 //     the member emits [EventProduceFailed].
 //
+// kgo fails a record at once if its context is already canceled or expired, as
+// after a deadline of the handler's own. Unless the handler returns an error,
+// the member then redelivers the input after [Config.Backoff], which does not
+// count toward [Config.Attempts]. It does so only once: if the context has
+// expired again, the two rules above apply. If the member itself has canceled
+// the call, it always redelivers the input.
+//
 // To produce records that are not a handler's output, use a context from
 // [Untracked], or the context of Lead. Close flushes all records.
 //

@@ -2,6 +2,7 @@ package released
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
@@ -52,6 +53,43 @@ func TestClientOutputThatFailsDuringTheCallIsLeftToTheHandler(t *testing.T) {
 		})
 		time.Sleep(5 * time.Second)
 		w.want(outcome{committed: 100, forwarded: 99, saved: 1})
+	})
+}
+
+// forwardLate returns a forwarder with a deadline for each record. The first deliveries of record 50 miss it.
+func forwardLate(lateDeliveries int) func(*member.Member) member.Handler {
+	var deliveries counter
+	return func(m *member.Member) member.Handler {
+		return member.Each(func(ctx context.Context, r *kgo.Record) error {
+			ctx, cancel := context.WithTimeout(ctx, time.Second)
+			time.AfterFunc(time.Second, cancel) // the write may outlast this function
+			if id(r) == 50 && deliveries.add() <= lateDeliveries {
+				time.Sleep(2 * time.Second)
+			}
+			m.Client().Produce(ctx, output(r), nil)
+			time.Sleep(20 * time.Millisecond)
+			return nil
+		})
+	}
+}
+
+func TestClientOutputWithAnExpiredContextIsRedeliveredAndUsesNoAttempt(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(100)
+		w.startWith(member.Config{Attempts: 1, OnFailure: always(member.DeadLetter)}, forwardLate(1))
+		time.Sleep(15 * time.Second)
+		w.want(outcome{committed: 100, forwarded: 100, maxRepeats: 25})
+	})
+}
+
+func TestClientOutputWhoseContextExpiresAgainIsLeftToTheHandler(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(100)
+		m := w.startWith(member.Config{Attempts: 1, OnFailure: always(member.DeadLetter)}, forwardLate(100))
+		time.Sleep(15 * time.Second)
+		w.want(outcome{committed: 100, forwarded: 99, maxRepeats: 25})
+		losses := slices.DeleteFunc(m.Events(), func(e member.Event) bool { return e.Kind != member.EventProduceFailed })
+		w.wantEqual("reports of lost output", len(losses), 1)
 	})
 }
 
