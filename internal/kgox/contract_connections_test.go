@@ -133,6 +133,34 @@ func TestKgoRetriesDialTimeoutsAndClosedConnections(t *testing.T) {
 	}
 }
 
+// The godoc of member.Dialer names the error that kgo alone does not retry.
+func TestKgoRetriesACoordinatorUnlessItsHostIsUnknown(t *testing.T) {
+	unknown := func(context.Context, string, string) (net.Conn, error) {
+		return nil, &net.OpError{Op: "dial", Err: &net.DNSError{Err: "no such host", IsNotFound: true}}
+	}
+	for name, c := range map[string]struct {
+		dialer  kgo.Opt
+		retried bool
+	}{
+		"refused":               {kgo.Dialer(refuse), true},
+		"unknown":               {kgo.Dialer(unknown), false},
+		"unknown, as a timeout": {retrying(unknown), true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			kafkatest.InVirtualTime(t, func(t *testing.T) {
+				client := kafkatest.NewCluster(t).NewClient(t, c.dialer)
+				heartbeat := kmsg.NewPtrHeartbeatRequest()
+				heartbeat.Group = "g"
+				began := time.Now()
+				_, err := client.Request(t.Context(), heartbeat)
+				if took := time.Since(began); err == nil || took > 10*time.Second != c.retried {
+					t.Errorf("got %v after %s, want an error, after retries: %t", err, took, c.retried)
+				}
+			})
+		})
+	}
+}
+
 // A failingConn discards every write, and fails every read.
 type failingConn struct {
 	net.Conn
