@@ -1,8 +1,12 @@
 package examples
 
 import (
+	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // startBroker starts examples/broker and returns its address.
@@ -131,6 +135,26 @@ func TestTransactionsCommitUnderALeader(t *testing.T) {
 	for _, pattern := range []string{"^leading transactions", "^records: .* committed: true"} {
 		eventually(t, pattern, func() bool { _, ok := p.says(pattern); return ok })
 	}
+}
+
+func TestTransactionsOutlastRefusedConnections(t *testing.T) {
+	t.Parallel()
+	cluster := fakeCluster(t, 50)
+	var accepts atomic.Bool
+	cluster.Control(func(req kmsg.Request) (kmsg.Response, error, bool) {
+		cluster.KeepControl()
+		if accepts.Load() || req.Key() == kmsg.ApiVersions.Int16() {
+			return nil, nil, false
+		}
+		return nil, errors.New("closed, as by a broker that requires SASL"), true
+	})
+	p := start(t, cluster, "transactions")
+	eventually(t, "two polls report the refusal", func() bool {
+		p.mustRun()
+		return strings.Count(strings.Join(p.output(), "\n"), "[-1]: broker closed the connection") >= 2
+	})
+	accepts.Store(true)
+	eventually(t, "a transaction commits", func() bool { _, ok := p.says("^records: .* committed: true"); return ok })
 }
 
 func TestExamplesReportAMissingTopic(t *testing.T) {

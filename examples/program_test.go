@@ -152,6 +152,16 @@ func (p *program) last(pattern string) (found string) {
 	return found
 }
 
+// mustRun ends the test if the program has exited.
+func (p *program) mustRun() {
+	p.t.Helper()
+	select {
+	case <-p.exited:
+		p.t.Fatalf("%s has exited, want it to run", p.what)
+	default:
+	}
+}
+
 // stop sends SIGTERM, and checks that the program exits with code 0.
 func (p *program) stop() {
 	p.t.Helper()

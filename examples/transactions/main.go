@@ -77,6 +77,9 @@ func run() error {
 		for _, failed := range fetches.Errors() {
 			log.Printf("%s[%d]: %v", failed.Topic, failed.Partition, failed.Err)
 		}
+		if fetches.NumRecords() == 0 { // only errors, such as a refused login, which would fail a transaction too
+			continue
+		}
 		if err := transact(session, fetches); err != nil {
 			return err
 		}
@@ -98,8 +101,6 @@ func transact(session *kgo.GroupTransactSession, fetches kgo.Fetches) error {
 	if err := errors.Join(produced, err); err != nil {
 		return err // the partition's next owner reads these records again
 	}
-	if n := fetches.NumRecords(); n > 0 {
-		fmt.Println("records:", n, "committed:", committed)
-	}
+	fmt.Println("records:", fetches.NumRecords(), "committed:", committed)
 	return nil
 }
