@@ -40,6 +40,12 @@ jobs:
           check-latest: true
           cache: false # it would take the place of the test job's cache, which has the same key
       - run: make vet-platforms
+      # An archive contains its Go's standard library, and must outlast the support of the oldest Go.
+      - uses: actions/setup-go@v6
+        with:
+          go-version: stable
+          check-latest: true
+          cache: false
       - run: make release-snapshot
       - name: Run the demo from the Linux archive
         run: |

@@ -182,4 +182,6 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
+        with:
+          go-version: stable # as for the release archives
       - run: make vulncheck
