@@ -3,6 +3,7 @@ package kgox
 import (
 	"errors"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -24,14 +25,14 @@ func TestCheckNamesBothVersions(t *testing.T) {
 	}
 }
 
-// go.sum rather than go.mod, because the nightly workflow upgrades franz-go and keeps the old sums.
 func TestCheckAdvisesThePinnedVersion(t *testing.T) {
-	sums, err := os.ReadFile("../../go.sum")
+	requirements, err := os.ReadFile("../../go.mod")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(string(sums), module+" "+testedVersion+" ") {
-		t.Errorf("got testedVersion %s, want the version in go.mod", testedVersion)
+	words := strings.Fields(string(requirements))
+	if pinned := words[slices.Index(words, module)+1]; pinned != testedVersion {
+		t.Errorf("got testedVersion %s, want %s as in go.mod; scripts/upgrade-franz-go.sh sets both", testedVersion, pinned)
 	}
 }
 
