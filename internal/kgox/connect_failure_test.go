@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -64,6 +65,37 @@ func TestKgoWrapsTheErrorsOfDialsAndLogins(t *testing.T) {
 				if _, err := seed.Request(t.Context(), kgox.MetadataRequest()); !kgox.IsConnectFailure(err) {
 					t.Errorf("%s: got %v, want a connect failure", fault, err)
 				}
+			}
+		})
+	}
+}
+
+// The samples with a poll loop log these errors and poll again without a backoff. A member reports them as
+// EventFetchFailed.
+func TestKgoPollsALastingLoginErrorEveryFewSeconds(t *testing.T) {
+	for _, fault := range kafkatest.CredentialFaults() {
+		contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
+			produce(t, cluster, 1)
+			credentials := kafkatest.NewCredentials(cluster, 0)
+			credentials.Break(fault)
+			client := groupClient(t, cluster, credentials.Opts(cluster.Dial)...)
+			var polled []kgo.FetchError
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			for fetches := client.PollFetches(ctx); ctx.Err() == nil && len(polled) < 100; fetches = client.PollFetches(ctx) {
+				polled = append(polled, fetches.Errors()...)
+			}
+			if len(polled) == 0 || len(polled) > 30 {
+				t.Fatalf("%s: got %d errors in a minute, want 1 to 30", fault, len(polled))
+			}
+			if e := polled[0]; e.Topic != "" || e.Partition != -1 || !strings.Contains(e.Err.Error(), string(fault)) {
+				t.Errorf("got %+v, want %s without a topic or partition", e, fault)
+			}
+
+			credentials.Renew()
+			time.Sleep(time.Minute)
+			if got := pollFor(t, client, time.Second).NumRecords(); got != 1 {
+				t.Errorf("%s: got %d records after the renewal, want 1", fault, got)
 			}
 		})
 	}

@@ -15,10 +15,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
@@ -60,7 +62,7 @@ func reloadCertificate(tlsConfig *tls.Config, certFile, keyFile string) {
 	}
 }
 
-// A credentialLab is a broker with a listener for logins, and one for client certificates.
+// A credentialLab is a broker with a listener for logins, one for client certificates, and one for SCRAM over TLS.
 type credentialLab struct {
 	*cluster.Cluster
 	authority *kafkatest.Authority
@@ -70,8 +72,11 @@ func startCredentialLab(t *testing.T) credentialLab {
 	authority := kafkatest.NewAuthority(t)
 	certificate, key := authority.Issue(t, "broker", "127.0.0.1", "localhost")
 	c := cluster.Start(t, cluster.WithNodes(1), cluster.WithPatience(),
-		cluster.WithListeners(cluster.Listener{Name: "LOGIN", Protocol: "SASL_PLAINTEXT"}, cluster.Listener{Name: "TLS", Protocol: "SSL"}),
+		cluster.WithListeners(cluster.Listener{Name: "LOGIN", Protocol: "SASL_PLAINTEXT"}, cluster.Listener{Name: "TLS", Protocol: "SSL"},
+			cluster.Listener{Name: "BOTH", Protocol: "SASL_SSL"}),
 		cluster.WithProperty("sasl.enabled.mechanisms", "PLAIN,OAUTHBEARER"),
+		cluster.WithProperty("listener.name.both.sasl.enabled.mechanisms", "SCRAM-SHA-512"),
+		cluster.WithProperty("listener.name.both.scram-sha-512.sasl.jaas.config", "org.apache.kafka.common.security.scram.ScramLoginModule required;"),
 		cluster.WithProperty("listener.name.login.plain.sasl.jaas.config", `org.apache.kafka.common.security.plain.PlainLoginModule required user_app="current";`),
 		cluster.WithProperty("listener.name.login.oauthbearer.sasl.jaas.config", `org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="broker";`),
 		cluster.WithProperty("ssl.keystore.type", "PEM"),
@@ -91,6 +96,12 @@ func (l credentialLab) password(*testing.T) (opts []kgo.Opt, outdate func()) {
 	password.Store(new("current"))
 	login := plain.Plain(func(context.Context) (plain.Auth, error) { return plain.Auth{User: "app", Pass: *password.Load()}, nil })
 	return []kgo.Opt{kgo.SeedBrokers(l.ListenerSeeds("LOGIN")...), kgo.SASL(login)}, func() { password.Store(new("former")) }
+}
+
+func (l credentialLab) scramPassword(t *testing.T) (opts []kgo.Opt, outdate func()) {
+	user := harness.UniqueName(t, "user")
+	l.setPassword(t, user, "first")
+	return l.scramOpts(t, user, func() string { return "first" }), func() { l.setPassword(t, user, "second") }
 }
 
 func (l credentialLab) token(*testing.T) (opts []kgo.Opt, outdate func()) {
@@ -137,6 +148,32 @@ func (l credentialLab) tlsConfig(t *testing.T) (config *tls.Config, reissue func
 	return config, reissue
 }
 
+// scramOpts returns the options of a client that reads its password at each login.
+func (l credentialLab) scramOpts(t *testing.T, user string, password func() string) []kgo.Opt {
+	config, _ := l.tlsConfig(t)
+	login := scram.Sha512(func(context.Context) (scram.Auth, error) { return scram.Auth{User: user, Pass: password()}, nil })
+	return []kgo.Opt{kgo.SeedBrokers(l.ListenerSeeds("BOTH")...), kgo.DialTLSConfig(config), kgo.SASL(login)}
+}
+
+// setPassword changes a SCRAM password in the broker, and waits until it is in effect.
+func (l credentialLab) setPassword(t *testing.T, user, password string) {
+	t.Helper()
+	upsert := []kadm.UpsertSCRAM{{User: user, Mechanism: kadm.ScramSha512, Iterations: 4096, Password: password}}
+	altered, err := kadm.NewClient(harness.NewClient(t, l.Cluster)).AlterUserSCRAMs(t.Context(), nil, upsert)
+	if err := errors.Join(err, altered.Error()); err != nil {
+		t.Fatal(err)
+	}
+	client, err := kgo.NewClient(l.scramOpts(t, user, func() string { return password })...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	harness.Eventually(t, "the broker accepts the password", func() (bool, string) {
+		err := client.Ping(t.Context())
+		return err == nil, fmt.Sprint(err)
+	})
+}
+
 // An exitingForwarder is a producing member that follows the recipe.
 type exitingForwarder struct {
 	*member.Member
@@ -178,7 +215,7 @@ func TestOutdatedCredentialsEndTheRunButAnOutageDoesNot(t *testing.T) {
 	t.Parallel()
 	l := startCredentialLab(t)
 	kinds := map[string]func(*testing.T) ([]kgo.Opt, func()){
-		"password": l.password, "token": l.token, "client certificate": l.clientCertificate, "CA": l.trustedAuthority,
+		"password": l.password, "SCRAM password": l.scramPassword, "token": l.token, "client certificate": l.clientCertificate, "CA": l.trustedAuthority,
 	}
 	// Output needs a new connection at once, and an idle member only after the outage.
 	producing, idle, valid := map[string]*exitingForwarder{}, map[string]*exitingForwarder{}, map[string]*exitingForwarder{}
