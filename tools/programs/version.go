@@ -16,7 +16,7 @@ import (
 const (
 	checkout = "checkout"
 
-	archives        = "simulate/testdata/versions"
+	unpackScript    = "scripts/unpack-release.sh"
 	programsPackage = "./member/released/random"
 	unreleasedFile  = "unreleased_test.go"
 )
@@ -55,6 +55,12 @@ func build(ctx context.Context, root, scratch, name string) (version, error) {
 	if err != nil {
 		return version{}, fmt.Errorf("building the programs against %s: %w", name, err)
 	}
+	franzGo, err := franzGoOf(ctx, source)
+	if err != nil {
+		return version{}, err
+	}
+	fmt.Printf("%s uses franz-go %s\n", name, franzGo)
+
 	var flags []string
 	if slices.Contains(trustingNil, name) {
 		flags = append(flags, "-trusts-nil")
@@ -66,26 +72,23 @@ func build(ctx context.Context, root, scratch, name string) (version, error) {
 	return version{name: name, run: run}, nil
 }
 
-// unpack makes dir a module with a release's library, and the checkout's programs and dependencies.
+// unpack makes dir a module with a release's library and franz-go, and the checkout's programs.
 func unpack(ctx context.Context, root, release, dir string) error {
-	archive := filepath.Join(root, archives, release+".tar.gz")
-	if _, err := os.Stat(archive); err != nil {
-		return fmt.Errorf("unknown release %q: choose one from %s", release, archives)
-	}
-	if err := os.RemoveAll(dir); err != nil {
+	if err := command(ctx, filepath.Join(root, unpackScript), release, dir); err != nil {
 		return err
 	}
 	programs := filepath.Join(dir, programsPackage)
 	if err := os.CopyFS(programs, os.DirFS(filepath.Join(root, programsPackage))); err != nil {
 		return err
 	}
-	if err := os.RemoveAll(filepath.Join(programs, unreleasedFile)); err != nil {
-		return err
-	}
-	if err := command(ctx, "cp", filepath.Join(root, "go.mod"), filepath.Join(root, "go.sum"), dir); err != nil {
-		return err
-	}
-	return command(ctx, "tar", "-xzf", archive, "-C", dir)
+	return os.RemoveAll(filepath.Join(programs, unreleasedFile))
+}
+
+// franzGoOf returns the version of franz-go that a module is built with.
+func franzGoOf(ctx context.Context, dir string) (string, error) {
+	list := exec.CommandContext(ctx, "go", "-C", dir, "list", "-m", "-f", "{{(or .Replace .).Version}}", "github.com/twmb/franz-go")
+	output, err := outputOf(list)
+	return string(bytes.TrimSpace(output)), err
 }
 
 func runProgram(ctx context.Context, binary string, seed, repeat int, flags ...string) (result, error) {

@@ -5,10 +5,12 @@ cd "$(dirname "$0")/../../../.."
 package=member/internal/buffer/backlogs
 release=$PWD/.cache/backlogs/${1:?name a release in simulate/testdata/versions}
 
-rm -rf "$release"
+franz_go() { go -C "$1" list -m -f '{{(or .Replace .).Version}}' github.com/twmb/franz-go; }
+
+scripts/unpack-release.sh "$1" "$release"
+echo "checkout uses franz-go $(franz_go .)"
+echo "$1 uses franz-go $(franz_go "$release")"
 mkdir -p "$release/$package"
-tar -xzf "simulate/testdata/versions/$1.tar.gz" -C "$release"
-cp go.mod go.sum "$release"
 cp "$package"/*.go "$release/$package"
 go -C "$release" test -c -vet=off -tags synctests -o release.test "./$package"
 GOGC=400 go test -tags synctests -v -count 1 -cpu 1 -timeout 2h -run TestCompare "./$package" \
