@@ -49,7 +49,7 @@ func (s *Session) reportObstacles(ctx context.Context) {
 }
 
 // addRefusal adds a broker's current refusal of connections to the reason why the member is out of the group, which
-// may be nil. Since franz-go 1.22.5, kgo retries a join on such connections for up to a minute before it reports an error.
+// may be nil. kgo retries a join on such connections for up to a minute before it reports an error.
 func (s *Session) addRefusal(reason error) error {
 	refusal := s.refusals.Last()
 	switch {

@@ -102,7 +102,7 @@ func TestObstacleNamesAnUnreachableCoordinator(t *testing.T) {
 func TestStatusNamesAConnectionLimitWhileAJoinIsRetried(t *testing.T) {
 	inGroup(t, "", classic, func(t *testing.T, g *group) {
 		link := g.NewLink(t)
-		m := g.join(kgo.Dialer(link.Dial), kgo.AlwaysRetryEOF()) // so that all versions of kgo retry
+		m := g.join(kgo.Dialer(link.Dial))
 		link.OnRequest(func(c *greynet.Conn, key kmsg.Key) {
 			if key == kmsg.JoinGroup || key == kmsg.ApiVersions {
 				c.Break()
