@@ -58,6 +58,10 @@ func TestResolve(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%s: got %d, want %d", name, got, c.want)
 		}
+		wantLogStart := name == "start" || name == "rewind, nothing consumed"
+		if got := PartsOf(c.offset).IsLogStart(); got != wantLogStart {
+			t.Errorf("%s: got IsLogStart() = %t, want %t", name, got, wantLogStart)
+		}
 	}
 	if !PartsOf(kgo.NoResetOffset().AtStart()).NoReset || PartsOf(kgo.NewOffset().AtStart()).NoReset {
 		t.Error("got the wrong NoReset, want it only for kgo.NoResetOffset")

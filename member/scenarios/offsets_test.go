@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -331,6 +332,32 @@ func TestAfterAGapTheMemberFollowsTheResetOffset(t *testing.T) {
 				expectMissed(t, m, 30, c.missed)
 				if at := kafka.Committed("g", "t"); at[0] != int64(c.next) {
 					t.Errorf("committed %v, want %d", at, c.next)
+				}
+			})
+		})
+	}
+}
+
+// The operator has to learn which records a reset of the group's offset can still recover.
+func TestSkippedRecordsAreReportedApartFromDeletedOnes(t *testing.T) {
+	for name, listingFails := range map[string]time.Duration{"at the assignment": 0, "later": 10 * time.Second} {
+		t.Run(name, func(t *testing.T) {
+			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+				kafka.CreateTopic("t", 1)
+				numbered(kafka, 0, 100)
+				commitOffset(t, kafka, kadm.Offset{At: 2, LeaderEpoch: -1})
+				if err := kafka.Fake().DeleteRecords("t", 0, 10); err != nil {
+					t.Fatal(err)
+				}
+				fault := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Err: kerr.NotLeaderForPartition, Count: -1})
+				time.AfterFunc(listingFails, fault.Remove)
+				m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}, Client: []kgo.Opt{kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()), rareFetches}}, handleAll)
+				time.Sleep(2 * time.Minute)
+				expectMissed(t, m, 2, 98)
+				for _, want := range []string{": 8 records starting at offset 2 were deleted", "skips 90 more that are still in the log, starting at offset 10"} {
+					if err := missed(m)[0].Err; !strings.Contains(err.Error(), want) {
+						t.Errorf("got %v, want an error with %q", err, want)
+					}
 				}
 			})
 		})

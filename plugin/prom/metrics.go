@@ -55,8 +55,9 @@
 //	groupkit_handler_records_total       counter    by "topic" and "outcome": finished records, which were
 //	                                                "handled", "skipped" or "dead-lettered"
 //	groupkit_handler_retries_total       counter    by "topic": records passed to the handler again
-//	groupkit_missed_records_total        counter    records deleted before the group handled them, or missing
-//	                                                between the log end and the group's offset
+//	groupkit_missed_records_total        counter    records deleted before the group handled them, skipped by the
+//	                                                reset after that, or missing between the log end and the
+//	                                                group's offset
 //	groupkit_events_total                counter    by "kind": all events
 //
 // The demand and capacity gauges need member.Config.AutoBalance, and are absent

@@ -196,17 +196,14 @@ func (w progressWatch) skipEmptied(p *partition, expected int64, log kgox.Log, n
 	if p.phase != open || p.fetch.Next() != expected || p.gate.outOfRange != nil {
 		return events.Event{}, false
 	}
+	g := start.GapTo(log, expected)
 	if !stop {
+		g.ResetTo(next)
 		p.fetch.SkipTo(next)
 		if next >= 0 {
 			p.offsets.moveTo(kgo.EpochOffset{Epoch: -1, Offset: next})
 		}
 		p.fetch.RaiseEnd(log.End)
-	}
-	g := start.GapTo(log, expected)
-	g.Next = next
-	if g.Deleted && next > expected {
-		g.Records = next - expected
 	}
 	return p.reportGapLocked(g, stop), true
 }

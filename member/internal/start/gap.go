@@ -15,6 +15,7 @@ var ErrOutOfRange = errors.New("the offset is out of range")
 type Gap struct {
 	From    int64
 	Records int64 // an upper bound, because it includes transaction markers and compacted records
+	Skipped int64 // offsets after the gap that are in the log, but before the reset offset
 	Next    int64 // where the partition continues; -1 if unknown
 	Deleted bool  // by retention; otherwise the log ends at From
 	Stored  bool  // the offset is from a handler's store, so resetting the group does not help
@@ -29,11 +30,23 @@ func GapTo(log kgox.Log, offset int64) Gap {
 	return Gap{From: log.End, Records: offset - log.End, Next: -1}
 }
 
+// ResetTo records where the partition continues, which is -1 if unknown.
+func (g *Gap) ResetTo(next int64) {
+	g.Next = next
+	if g.Deleted {
+		logStart := g.From + g.Records
+		g.Skipped = max(next-logStart, 0)
+	}
+}
+
 // Event describes the gap. stops is true if the member does not continue past it.
 func (g Gap) Event(tp kgox.TopicPartition, stops bool) events.Event {
 	cause := g.Cause
 	switch {
 	case cause != nil:
+	case g.Skipped > 0:
+		cause = fmt.Errorf("%d records starting at offset %d were deleted before the group handled them, and kgo.ConsumeResetOffset skips %d more that are still in the log, starting at offset %d",
+			g.Records, g.From, g.Skipped, g.From+g.Records)
 	case g.Deleted:
 		cause = fmt.Errorf("%d records starting at offset %d were deleted before the group handled them", g.Records, g.From)
 	default:
@@ -48,6 +61,6 @@ func (g Gap) Event(tp kgox.TopicPartition, stops bool) events.Event {
 	case g.Next >= 0:
 		suffix = fmt.Sprintf("; continuing at offset %d", g.Next)
 	}
-	return events.Event{Kind: events.OutOfRange, Topic: tp.Topic, Partition: tp.Partition, Offset: g.From, Records: int(g.Records),
+	return events.Event{Kind: events.OutOfRange, Topic: tp.Topic, Partition: tp.Partition, Offset: g.From, Records: int(g.Records + g.Skipped),
 		Err: fmt.Errorf("%s[%d]: %w: %w%s", tp.Topic, tp.Partition, ErrOutOfRange, cause, suffix)}
 }
