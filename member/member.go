@@ -284,15 +284,24 @@ func (m *Member) ResumeAll() { m.consumer.SetPausedAll(false) }
 // than the committed offset. A paused or stopped partition stays paused or
 // stopped.
 //
+// Seeking forward skips unhandled records. An offset found by timestamp can be
+// ahead of a member that lags, so compare it with [PartitionStatus.Position]
+// before you rewind. If the position is known, the member logs a forward Seek at
+// level Info, with both offsets. For a minute, it then logs only those of the
+// partition's seeks that skip at least twice as far.
+//
 // Seek does not wait for an in-flight handler, so handlers can call it.
 // [Interrupted] becomes true for that handler, but its context is not canceled, and
 // the next call waits for it to return. Whatever that handler still does is
 // ignored: its records are neither committed nor retried.
 //
 // Seek returns [ErrNotAssigned] if the member does not own the partition. If
-// offset is out of range, Config.OnOutOfRange applies. If the partition moves
-// afterwards, its next owner starts at the new offset. To choose the start
-// offset on every assignment, use kgo.AdjustFetchOffsetsFn.
+// offset is out of range, Config.OnOutOfRange applies.
+//
+// The new position survives a move of the partition only once it is committed,
+// and Seek does not wait for that; see [PartitionStatus.Committed]. Until then,
+// the next owner starts at the previous commit, even if it is this member again.
+// To choose the start offset on every assignment, use kgo.AdjustFetchOffsetsFn.
 func (m *Member) Seek(topic string, number int32, offset int64) error {
 	return m.consumer.Seek(topic, number, offset)
 }

@@ -109,10 +109,22 @@ func (co *Consumer) Seek(topic string, number int32, offset int64) error {
 	co.mu.Lock()
 	p := co.partitions[tp]
 	co.mu.Unlock()
-	if p == nil || !co.seek(p, offset) {
+	if p == nil || !co.seekAndLog(p, offset) {
 		return fmt.Errorf("cannot seek %s[%d] to offset %d: %w", topic, number, offset, ErrNotAssigned)
 	}
 	return nil
+}
+
+// seekAndLog is seek for the user's own calls.
+func (co *Consumer) seekAndLog(p *partition, offset int64) (moved bool) {
+	p.mu.Lock()
+	from := p.handledUpToLocked()
+	p.mu.Unlock()
+	moved = co.seek(p, offset)
+	if moved {
+		co.logSkip(p, from, offset)
+	}
+	return moved
 }
 
 // seek repositions a partition and kgo, and returns false if the partition is being revoked.

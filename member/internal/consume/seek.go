@@ -5,6 +5,7 @@ type seekState struct {
 	count  int
 	offset int64         // of the last one
 	moved  chan struct{} // closed and replaced by each
+	skips  skipThrottle
 }
 
 func newSeekState() seekState { return seekState{moved: make(chan struct{})} }
