@@ -83,7 +83,7 @@ func (cfg *Config) check() error {
 	if cfg.DeadLetterTopic == "" && reflect.ValueOf(cfg.OnFailure).Pointer() == reflect.ValueOf(DeadLetterPermanent).Pointer() {
 		invalid("Config.OnFailure is DeadLetterPermanent, but there is no dead-letter topic: set Config.DeadLetterTopic")
 	}
-	if by, consumes := cfg.consumesDeadLetters(); consumes {
+	if by, matches := cfg.matchesDeadLetters(); matches && !cfg.excludesTopics() {
 		invalid("invalid Config.DeadLetterTopic %q: it matches %q in Config.Topics; use a topic that the member does not consume", cfg.DeadLetterTopic, by)
 	}
 	if cfg.OnOutOfRange < OutOfRangeReset || cfg.OnOutOfRange > OutOfRangeStop {
@@ -116,14 +116,18 @@ func (cfg *Config) checkDeadLetterPolicy() error {
 	return errors.New("Config.DeadLetterTopic has no effect without Config.OnFailure: set that to member.DeadLetterPermanent")
 }
 
-// consumesDeadLetters returns the entry of Topics that matches DeadLetterTopic. It trusts
-// kgo.ConsumeExcludeTopics to exclude that topic.
-func (cfg *Config) consumesDeadLetters() (by string, consumes bool) {
-	patterns := cfg.hasOption("ConsumeRegex")
-	excluded := patterns && cfg.hasOption("ConsumeExcludeTopics")
-	if cfg.DeadLetterTopic == "" || excluded {
+// excludesTopics reports whether the config has patterns and a list of exclusions, which may be empty.
+// clientDefaults then adds DeadLetterTopic to that list.
+func (cfg *Config) excludesTopics() bool {
+	return cfg.hasOption("ConsumeRegex") && cfg.hasOption("ConsumeExcludeTopics")
+}
+
+// matchesDeadLetters returns the entry of Topics that matches DeadLetterTopic.
+func (cfg *Config) matchesDeadLetters() (by string, matches bool) {
+	if cfg.DeadLetterTopic == "" {
 		return "", false
 	}
+	patterns := cfg.hasOption("ConsumeRegex")
 	for _, topic := range cfg.Topics {
 		if topic == cfg.DeadLetterTopic {
 			return topic, true

@@ -67,6 +67,9 @@ type Member struct {
 	leaveOnce      sync.Once
 	finished       chan struct{} // closed when the member is closed
 
+	canceledCloseWarned sync.Once
+	internalTopicWarned sync.Once
+
 	mu              sync.Mutex
 	closed          bool
 	fatal           error // why no run can continue
