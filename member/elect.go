@@ -174,4 +174,8 @@ func (e *Election) SetPayload(payload []byte) error {
 // If ctx is canceled first, Close returns an error and continues in the
 // background. No other candidate can lead until Lead has returned. Close may be
 // called more than once.
+//
+// Do not pass the context that a signal has canceled; pass context.Background(),
+// or a new timeout. Otherwise Close logs a warning and returns at once. If the
+// process then exits before it has left, a failover waits for the session timeout.
 func (e *Election) Close(ctx context.Context) error { return e.election.Close(ctx) }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -72,6 +73,7 @@ type Member struct {
 
 	mu              sync.Mutex
 	closed          bool
+	closeBegan      time.Time
 	fatal           error // why no run can continue
 	uncommitted     error // for Close to return
 	releaseInstance bool  // a static member leaves its group too

@@ -12,6 +12,7 @@ import (
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/consume"
+	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // Run handles records until ctx is canceled or the member is closed, and then
@@ -247,6 +248,10 @@ func (m *Member) clientClosed() error {
 // If ctx is canceled first, Close returns its error and continues in the
 // background. The member stays in the group until Lead has returned, so exit
 // the process if Lead may hang. Close may be called more than once.
+//
+// Do not pass the context that a signal has canceled; pass context.Background().
+// Otherwise Close logs a warning and returns at once. If the process then exits
+// before the member has left, its partitions wait for the session timeout.
 func (m *Member) Close(ctx context.Context) error { return m.close(ctx, false) }
 
 // Leave is like Close, but a static member also leaves the group, so its
@@ -255,19 +260,39 @@ func (m *Member) Close(ctx context.Context) error { return m.close(ctx, false) }
 func (m *Member) Leave(ctx context.Context) error { return m.close(ctx, true) }
 
 func (m *Member) close(ctx context.Context, releaseInstance bool) error {
+	wasCanceled := ctx.Err() != nil
 	m.beginClose(releaseInstance)
 	select {
 	case <-m.finished:
+	case <-ctx.Done():
+	}
+	if xsync.Closed(m.finished) {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		return m.uncommitted
-	case <-ctx.Done():
-		what := "the member is still closing in the background"
-		if m.group != nil && m.group.LeadRunning() {
-			what = "Lead has not returned, and the member stays in the group until it does; exit the process"
-		}
-		return fmt.Errorf("%s: %w", what, ctx.Err())
 	}
+	if m.leadIsOverdue() {
+		return fmt.Errorf("Lead has not returned, and the member stays in the group until it does; exit the process: %w", ctx.Err())
+	}
+	if wasCanceled {
+		m.canceledCloseWarned.Do(func() { m.events.Warn(canceledCloseWarning) })
+	}
+	return fmt.Errorf("the member is still closing in the background: %w", ctx.Err())
+}
+
+const canceledCloseWarning = "the context of Close or Leave was already canceled, so the process may exit before the member has committed and left its group, " +
+	"and its partitions then wait for the session timeout; pass context.Background(), or use RunUntil"
+
+// leadIsOverdue reports whether Lead is still running although the shutdown has given it time to return.
+func (m *Member) leadIsOverdue() bool {
+	if m.cfg.Lead == nil { // a leader has a term even then
+		return false
+	}
+	m.mu.Lock()
+	waited := time.Since(m.closeBegan)
+	m.mu.Unlock()
+	enough := min(time.Second, m.cfg.StopTimeout/10) // RunUntil waits longer
+	return waited >= enough && m.group.LeadRunning()
 }
 
 // beginClose starts the shutdown, unless it has started, and does not wait for it.
@@ -280,6 +305,7 @@ func (m *Member) beginClose(releaseInstance bool) {
 	}
 	m.closed = true
 	m.catchUp.Close(ErrClosed)
+	m.closeBegan = time.Now()
 	m.releaseInstance = m.releaseInstance || releaseInstance
 	go m.shutDown(m.consumer.Close())
 }

@@ -59,6 +59,8 @@ type Election struct {
 
 	emitting xsync.Mutex // keeps the phase from changing while emit acts on it
 
+	canceledCloseWarned sync.Once
+
 	mu         sync.Mutex
 	me         ballot.Candidate
 	sent       memberbytes.Candidacy // in the last JoinGroup
@@ -234,11 +236,20 @@ func (e *Election) withdraw(cause error) *leadership.Term {
 
 // Close ends the term, waits for Lead to return and leaves the group.
 func (e *Election) Close(ctx context.Context) error {
+	wasCanceled := ctx.Err() != nil
 	e.cancel(shutdown.ErrClosed)
 	select {
 	case <-e.stopped:
-		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("election %q is still closing in the background: %w", e.cfg.Settings.Group, context.Cause(ctx))
 	}
+	if xsync.Closed(e.stopped) {
+		return nil
+	}
+	if wasCanceled {
+		e.canceledCloseWarned.Do(func() { e.cfg.Events.Warn(canceledCloseWarning) })
+	}
+	return fmt.Errorf("election %q is still closing in the background: %w", e.cfg.Settings.Group, context.Cause(ctx))
 }
+
+const canceledCloseWarning = "the context of Close was already canceled, so the process may exit before it has left the election, " +
+	"and a failover then waits for the session timeout; pass context.Background()"
