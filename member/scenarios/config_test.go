@@ -3,6 +3,7 @@ package scenarios
 import (
 	"context"
 	"math"
+	"reflect"
 	"regexp"
 	"strings"
 	"testing"
@@ -39,6 +40,10 @@ func TestNewReportsAllConfigProblems(t *testing.T) {
 			[]string{`invalid retry topic name "t-the group-retry-1000": set Config.RetrySuffix`}},
 		"invalid retry delay": {member.Config{Group: "g", Topics: []string{"t"}, RetryDelays: []time.Duration{time.Second, time.Microsecond}},
 			[]string{"invalid delay 1µs in Config.RetryDelays: use whole milliseconds, up to 720h0m0s"}},
+		"long retry delay": {member.Config{Group: "g", Topics: []string{"t"}, RetryDelays: []time.Duration{30*24*time.Hour + time.Millisecond}},
+			[]string{"invalid delay 720h0m0.001s in Config.RetryDelays"}},
+		"short TakeoverDelay": {member.Config{Group: "g", Topics: []string{"t"}, HooksConfig: member.HooksConfig{TakeoverDelay: 44 * time.Second}},
+			[]string{"TakeoverDelay of 44s is below the session timeout of 45s"}},
 		"retry topics of a pattern": {member.Config{Group: "g", Topics: []string{"t.*"}, RetryDelays: []time.Duration{time.Second}, Client: []kgo.Opt{kgo.ConsumeRegex()}},
 			[]string{"RetryDelays cannot be used with kgo.ConsumeRegex"}},
 		"RetrySuffix without RetryDelays": {member.Config{Group: "g", Topics: []string{"t"}, RetrySuffix: "-retry"},
@@ -88,11 +93,90 @@ func TestNewReportsAllConfigProblems(t *testing.T) {
 				if strings.HasPrefix(line, "cannot create the client") || strings.HasPrefix(line, "cannot use the client") {
 					line = line[strings.Index(line, ": ")+2:]
 				}
-				if !regexp.MustCompile(`^(invalid|no|the|protocol|heartbeat|Config|PlanTimeout|kgo)\b.*[^.]$`).MatchString(line) {
+				if !regexp.MustCompile(`^(invalid|no|the|protocol|heartbeat|Config|PlanTimeout|TakeoverDelay|kgo)\b.*[^.]$`).MatchString(line) {
 					t.Errorf("got %q, want an error that starts with the field or the problem, and has no final period", line)
 				}
 			}
 		})
+	}
+}
+
+func wantRejected(t *testing.T, cfg member.Config, want string) {
+	t.Helper()
+	m, err := member.New(cfg)
+	if err == nil {
+		shut(t, m)
+	}
+	if err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("New returned %v, want an error with %q", err, want)
+	}
+}
+
+func TestNewRejectsAGroupAboveKgosLimit(t *testing.T) {
+	wantRejected(t, member.Config{Group: strings.Repeat("g", 16_383), Topics: []string{"t"}}, "16382")
+}
+
+// The fields of HooksConfig are found by reflection, so that a new one needs a decision.
+func TestNewRejectsEachSettingOfALeaderWithKIP848(t *testing.T) {
+	names := []string{"AutoBalance", "ObserveOnly", "HandOver", "WarmUp"}
+	for field := range reflect.TypeFor[member.HooksConfig]().Fields() {
+		if field.Name != "OnEvent" && field.Name != "Logger" {
+			names = append(names, field.Name)
+		}
+	}
+	for _, name := range names {
+		for _, value := range nonZeroValues(t, reflect.ValueOf(member.Config{}).FieldByName(name).Type()) {
+			cfg := member.Config{Group: "g", Topics: []string{"t"}, GroupProtocol: member.ConsumerProtocol}
+			reflect.ValueOf(&cfg).Elem().FieldByName(name).Set(value)
+			wantRejected(t, cfg, "both ConsumerProtocol and "+name)
+		}
+	}
+}
+
+// nonZeroValues returns one value of a type, or for a struct one for each field.
+func nonZeroValues(t *testing.T, of reflect.Type) (values []reflect.Value) {
+	t.Helper()
+	value := reflect.New(of).Elem()
+	switch of.Kind() {
+	case reflect.Struct:
+		for field := range of.Fields() {
+			for _, inner := range nonZeroValues(t, field.Type) {
+				outer := reflect.New(of).Elem()
+				outer.FieldByIndex(field.Index).Set(inner)
+				values = append(values, outer)
+			}
+		}
+		return values
+	case reflect.Bool:
+		value.SetBool(true)
+	case reflect.Int, reflect.Int32, reflect.Int64:
+		value.SetInt(1)
+	case reflect.Float64:
+		value.SetFloat(1)
+	case reflect.String:
+		value.SetString("x")
+	case reflect.Slice:
+		value = reflect.MakeSlice(of, 1, 1)
+	case reflect.Map:
+		value = reflect.ValueOf(map[string]string{"x": "y"})
+	case reflect.Func:
+		value = reflect.MakeFunc(of, func([]reflect.Value) []reflect.Value { return nil })
+	default:
+		t.Fatalf("got the type %s, want one that this function handles", of)
+	}
+	return []reflect.Value{value}
+}
+
+func TestNewRejectsAutoBalanceWithEachAssignorThatIgnoresWeights(t *testing.T) {
+	for _, builtIn := range []assign.Assignor{
+		assign.Range(), assign.RoundRobin(), assign.Sticky(), assign.CooperativeSticky(),
+		assign.Rendezvous{}, &assign.Rendezvous{}, assign.Failover{}, &assign.Failover{},
+	} {
+		for _, assignor := range []assign.Assignor{builtIn, assign.LimitMoves(builtIn, 1)} {
+			cfg := member.Config{Group: "g", Topics: []string{"t"}, AutoBalance: true}
+			cfg.Protocols = []member.Protocol{{Assignor: assignor}}
+			wantRejected(t, cfg, "that assignor ignores weights")
+		}
 	}
 }
 
