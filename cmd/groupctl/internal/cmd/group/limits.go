@@ -30,7 +30,9 @@ const limitsHelp = `With --max-lag or --max-age, the exit code is 4 if any group
 
 By default, a check can miss partitions without a committed offset while a group is empty or
 rebalancing. --strict includes them. It also exits with 5 if a rebalance hides the group's
-subscriptions, if a subscribed topic is missing or unauthorized, or if no partition is known.`
+subscriptions, if a subscribed topic is missing or unauthorized, or if no partition is known.
+It cannot see a topic that a client omits from its subscription, as librdkafka and franz-go do
+in a classic group if the topic is missing or they may not describe it.`
 
 func (l *limits) addTo(command *cobra.Command) {
 	l.command = command

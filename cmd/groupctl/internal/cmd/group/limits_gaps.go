@@ -10,13 +10,14 @@ import (
 
 // whyIncomplete returns the reason that a check must not rely on the partitions in a group's lag, or "".
 //
-// Healthy groups can have the same gaps. So without --strict, only a named consumer group fails, and only if it is
-// not stable and has no partition at all.
+// Healthy groups can have the same gaps. So without --strict, only a named group without any partition fails: a
+// consumer group that is not stable, or a stopped streams group.
 func (l *limits) whyIncomplete(g inspect.Group) string {
 	if g.Lag == nil {
 		return "" // each limit reports that
 	}
-	isUnseen := isConsumerGroup(g) && !isStable(g) && len(g.Lag.Partitions) == 0
+	mayHideTopics := (isConsumerGroup(g) && !isStable(g)) || isStoppedStreamsGroup(g)
+	isUnseen := mayHideTopics && len(g.Lag.Partitions) == 0
 	failsByDefault := isUnseen && !l.allGroups
 	isCheckedStrictly := l.strict && mayConsume(g)
 	if !failsByDefault && !isCheckedStrictly {
@@ -59,6 +60,10 @@ func isStable(g inspect.Group) bool { return g.State != nil && *g.State == "Stab
 // isConsumerGroup includes groups without a protocol type, whose consumers assign partitions themselves.
 func isConsumerGroup(g inspect.Group) bool {
 	return g.ProtocolType == nil || *g.ProtocolType == offsetslog.ProtocolConsumer
+}
+
+func isStoppedStreamsGroup(g inspect.Group) bool {
+	return g.Type != nil && *g.Type == "streams" && len(g.Members) == 0
 }
 
 // mayConsume reports false for a group that only coordinates its members. Consumers can use any protocol type, so

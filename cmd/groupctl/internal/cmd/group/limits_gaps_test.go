@@ -39,6 +39,8 @@ func TestLimitsSayWhyPartitionsMayBeMissing(t *testing.T) {
 		"pattern without a match": {group("consumer", "consumer", "Stable", false, byPattern), "", unassigned},
 		"empty share group":       {group("share", "share", "Empty", false), "", noPartitions},
 		"streams without input":   {group("streams", "streams", "NotReady", false, of("typo")), "", `its topic "typo"`},
+		"streams, stopped":        {group("streams", "streams", "Empty", false), noPartitions, noPartitions},
+		"streams with commits":    {group("streams", "streams", "Empty", true), "", ""},
 		"Connect workers":         {group("classic", offsetslog.ProtocolConnect, "PreparingRebalance", false, opaque), "", ""},
 		"Schema Registry":         {group("classic", "sr", "Stable", false, opaque), "", ""},
 		"custom protocol":         {group("classic", "own", "Stable", false, of("typo")), "", `its topic "typo"`},
