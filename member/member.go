@@ -276,7 +276,8 @@ func (m *Member) Resume(topic string, number int32) bool { return m.consumer.Res
 //
 // The member stays ready and in its group, so its partitions do not move to
 // other members. [Member.RunPartitions] still opens and starts handlers for new
-// partitions, but delivers no records to them.
+// partitions, but delivers no records to them. Retention deletes unhandled
+// records during a pause too, so it must outlast the pause.
 func (m *Member) PauseAll() { m.consumer.SetPausedAll(true) }
 
 // ResumeAll undoes [Member.PauseAll]. Partitions that were paused by
