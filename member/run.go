@@ -271,13 +271,14 @@ func (m *Member) close(ctx context.Context, releaseInstance bool) error {
 		defer m.mu.Unlock()
 		return m.uncommitted
 	}
-	if m.leadIsOverdue() {
-		return fmt.Errorf("Lead has not returned, and the member stays in the group until it does; exit the process: %w", ctx.Err())
-	}
-	if wasCanceled {
+	what := "the member is still closing in the background"
+	switch {
+	case m.leadIsOverdue(): // a new context would not help
+		what = "Lead has not returned, and the member stays in the group until it does; exit the process"
+	case wasCanceled:
 		m.canceledCloseWarned.Do(func() { m.events.Warn(canceledCloseWarning) })
 	}
-	return fmt.Errorf("the member is still closing in the background: %w", ctx.Err())
+	return fmt.Errorf("%s: %w", what, ctx.Err())
 }
 
 const canceledCloseWarning = "the context of Close or Leave was already canceled, so the process may exit before the member has committed and left its group, " +
