@@ -85,7 +85,7 @@ func afterThePort(ctx context.Context, _ []string, config member.Config, save sa
 	startup, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
 	if err := m.Client().Ping(startup); err != nil {
-		return errors.Join(err, m.Close(ctx))
+		return errors.Join(err, m.Close(context.Background()))
 	}
 	return m.RunUntil(ctx, member.Each(func(ctx context.Context, record *kgo.Record) error {
 		return save(ctx, record.Value)
