@@ -1,10 +1,6 @@
 package simulate
 
-import (
-	"time"
-
-	"github.com/groupkit/groupkit/member"
-)
+import "time"
 
 // useClock gives the calling goroutine the host's wall clock, until restore is called. Goroutines and timers that
 // it starts meanwhile keep that clock. Only the runtime of seeded.sh has wrong clocks.
@@ -19,16 +15,4 @@ func (h *Host) useClock() (restore func()) {
 func trueNow() time.Time {
 	defer swapSkew(swapSkew(nil))
 	return time.Now()
-}
-
-// Health calls the member with its own clock.
-func (m *Member) Health() member.Health {
-	defer m.host.useClock()()
-	return m.Member.Health()
-}
-
-// Partitions calls the member with its own clock.
-func (m *Member) Partitions() []member.PartitionStatus {
-	defer m.host.useClock()()
-	return m.Member.Partitions()
 }

@@ -134,13 +134,14 @@ func (w *randomRun) run(p *runProcess) {
 		}
 		return err
 	})
-	p.member, p.client, p.leading, p.close = m, m.Client(), m.Leading, m.Close
+	p.member = &clockedMember{host: p.host, unclocked: m.Member}
+	p.client, p.leading, p.close = m.Client(), m.Leading, m.Close
 	p.state = m.State
 	if p.handOver {
 		p.close = m.Stop
 	}
 	p.owns = func(topic string, partition int32) bool {
-		return slices.ContainsFunc(m.Partitions(), func(s member.PartitionStatus) bool { return s.Topic == topic && s.Partition == partition })
+		return slices.ContainsFunc(p.member.Partitions(), func(s member.PartitionStatus) bool { return s.Topic == topic && s.Partition == partition })
 	}
 	go func() {
 		switch err := m.Wait(); {

@@ -83,7 +83,6 @@ func (w *randomRun) checkStates() {
 }
 
 func (w *randomRun) checkReportedWork(p *runProcess) {
-	defer p.host.useClock()()
 	assigned := 0
 	w.mu.Lock()
 	for _, topic := range p.assigned {

@@ -52,8 +52,8 @@ type runProcess struct {
 	processConfig
 	configured []string // the topics at its start
 	host       *Host
-	client     *kgo.Client // nil in an election
-	member     *Member     // with Run
+	client     *kgo.Client    // nil in an election
+	member     *clockedMember // with Run
 	controls   *controls
 	state      func() member.State
 	leading    func() bool
@@ -164,11 +164,7 @@ func (w *randomRun) start(config processConfig) *runProcess {
 	}
 	defer p.host.useClock()()
 	map[string]func(*runProcess){"Elect": w.elect, "Run": w.run, "Hooks": w.hook}[w.kind](p)
-	leading := p.leading
-	p.leading = func() bool {
-		defer p.host.useClock()()
-		return leading()
-	}
+	p.useOwnClock()
 	w.processes = append(w.processes, p)
 	return p
 }
@@ -190,7 +186,6 @@ func (w *randomRun) remove(p *runProcess) (shutDown func()) {
 	return func() {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
-		defer p.host.useClock()()
 		_ = p.close(ctx)
 	}
 }
