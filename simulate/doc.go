@@ -169,13 +169,10 @@
 // priority takes over, or a KIP-848 member joins. Each run's output line counts the faults and crashes that such a
 // leader survived, as "tests of a healthy leader". It also has the number of recoveries, and the slowest one.
 //
-// There are two exceptions, which the output also counts:
-//
-//   - A fault in another process can keep a rebalance waiting for almost the whole rebalance timeout, including
-//     any time for which the leader waited for a SyncGroup that then failed. To the leader, this looks as if its
-//     own JoinGroup was lost, so its lease may expire. See TestAJoinPhaseThatTakesTheWholeTimeoutEndsATerm.
-//   - A KIP-848 member that tries to join during a rebalance makes Kafka fail the leader's JoinGroup. See
-//     TestARejectedKIP848MemberInterruptsARebalance.
+// There is one exception, which the output also counts. A fault in another process can keep a rebalance waiting for
+// almost the whole rebalance timeout, including any time for which the leader waited for a SyncGroup that then failed.
+// To the leader, this looks as if its own JoinGroup was lost, so its lease may expire. See
+// TestAJoinPhaseThatTakesTheWholeTimeoutEndsATerm.
 //
 // # Comparison with kgo
 //

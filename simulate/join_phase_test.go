@@ -192,8 +192,8 @@ func heartbeatAs(t *T, h *Host, k *Hooked) {
 	}
 }
 
-// Kafka fails the pending JoinGroup requests of a group that it converts to KIP-848. With franz-go 1.22.4 the leader
-// then loses its partitions, and its term ends with ErrLost. Later versions repeat the request, and it ends with ErrLeaderless.
+// Kafka fails the pending JoinGroup requests of a group that it converts to KIP-848. kgo repeats the request, so the
+// leader keeps its partitions, and its term ends with ErrLeaderless.
 func TestAGroupIsConvertedWhileItsLeaderJoins(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		c.Produce("t", time.Second)
@@ -208,10 +208,10 @@ func TestAGroupIsConvertedWhileItsLeaderJoins(t *testing.T) {
 		converts := c.Host("kip848").Join(member.Config{GroupProtocol: member.ConsumerProtocol}, nil)
 		time.Sleep(time.Second)
 		end := lastOf(leader, member.EventResigned)
-		rejoined := errors.Is(end.Err, member.ErrLeaderless) && lostNothing(leader)
-		if !rejoined && !endedByConversion(c, end) {
-			t.Errorf("the term ended with %v at %s, want ErrLeaderless without lost partitions, or ErrLost and REBALANCE_IN_PROGRESS at the conversion", end.Err, end.Time)
+		if !errors.Is(end.Err, member.ErrLeaderless) {
+			t.Errorf("the term ended with %v, want ErrLeaderless", end.Err)
 		}
+		wantNoLoss(t, leader)
 		awaitOwned(t, 1, leader, follower, third, converts)
 		time.Sleep(time.Minute)
 		if state := leader.State(); state != member.StateLeaderless {
@@ -220,23 +220,15 @@ func TestAGroupIsConvertedWhileItsLeaderJoins(t *testing.T) {
 	})
 }
 
-// endedByConversion reports whether a term ended because the coordinator failed the leader's JoinGroup when it
-// converted the group to KIP-848.
-func endedByConversion(c *Cluster, resigned member.Event) bool {
-	_, converted := c.conversions()
-	return lostInJoin(resigned) && resigned.Time.Sub(converted).Abs() < time.Second
-}
-
-// lostNothing reports whether the member has never lost its partitions.
-func lostNothing(m *Member) bool { return lastOf(m, member.EventLost).Time.IsZero() }
-
-// lostInJoin reports whether a term ended because the leader's JoinGroup got REBALANCE_IN_PROGRESS.
-func lostInJoin(resigned member.Event) bool {
-	return errors.Is(resigned.Err, member.ErrLost) && errors.Is(resigned.Err, kerr.RebalanceInProgress)
+// wantNoLoss fails the scenario if the member has ever lost its partitions.
+func wantNoLoss(t *T, m *Member) {
+	for _, e := range m.Events(member.EventLost) {
+		t.Errorf("%s lost its partitions (%v), want it to keep them", m.host.Name, e.Err)
+	}
 }
 
 // Kafka fails the pending JoinGroup requests before it checks whether it can convert the group. So a KIP-848 member
-// interrupts a rebalance even if it is rejected. After 1.22.4, franz-go repeats the request, and the term continues.
+// interrupts a rebalance even if it is rejected. kgo repeats the request, and the term continues.
 func TestARejectedKIP848MemberInterruptsARebalance(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		cfg := member.Config{HooksConfig: member.HooksConfig{Announce: true}}
@@ -253,10 +245,10 @@ func TestARejectedKIP848MemberInterruptsARebalance(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		end := lastOf(leader, member.EventResigned)
-		rejoined := end.Time.IsZero() && leader.Leading() && lostNothing(leader)
-		if !rejoined && !lostInJoin(end) {
-			t.Errorf("the term ended with %v, want it to continue without lost partitions, or ErrLost and REBALANCE_IN_PROGRESS", end.Err)
+		if !end.Time.IsZero() || !leader.Leading() {
+			t.Errorf("the leader is %s, and its term ended with %v, want the term to continue", leader.State(), end.Err)
 		}
+		wantNoLoss(t, leader)
 		await(t, "the group recovers", func() (bool, string) {
 			owned := len(leader.Partitions()) + len(follower.Partitions()) + len(third.Partitions())
 			leads := leader.Leading() || follower.Leading() || third.Leading()

@@ -32,13 +32,11 @@ type leaderHealth struct {
 	processes map[string]*runProcess // by host name
 	joined    map[int32]time.Time    // by priority, when a candidate last got a JoinGroup response
 	kip848    time.Time              // when a KIP-848 member last got a response
-	visited   time.Time              // the same, for a request to join
 	leader    *runProcess
 	ledSince  time.Time
 	applied   int       // faults of other processes while the leader was healthy
 	disturbed time.Time // when the last fault or crash of any process ends
 	excused   int       // terms that ended because other processes exhausted a join phase
-	failed    int       // terms that ended because a KIP-848 join failed the leader's JoinGroup
 }
 
 func newLeaderHealth(c *Cluster, p pace) *leaderHealth {
@@ -106,9 +104,6 @@ func (l *leaderHealth) observe(e exchange) {
 	switch p := l.processes[e.host]; {
 	case e.key() == kmsg.ConsumerGroupHeartbeat:
 		l.kip848 = e.responded
-		if request := new(kmsg.ConsumerGroupHeartbeatRequest); readRequest(e.request, request) == nil && request.MemberEpoch == 0 {
-			l.visited = e.responded
-		}
 	case e.key() == kmsg.JoinGroup && p != nil && !p.observer:
 		if !p.steppedDown.Load() { // otherwise it may not take over
 			l.joined[p.priority] = e.responded
@@ -158,10 +153,6 @@ func (l *leaderHealth) event(p *runProcess, e member.Event) {
 		if steppedDown || !l.healthy(p) || l.displaced(p, e.Err) {
 			return
 		}
-		if endedByConversion(l.c, e) || lostInJoin(e) && time.Since(l.visited) < time.Second {
-			l.failed++
-			return
-		}
 		// Without a fault during the join phase, nothing excuses a member that is late.
 		if began, ok := l.phases.exhausted(p.host.Name); ok && errors.Is(e.Err, member.ErrLeaseExpired) && l.disturbed.After(began) {
 			l.t.Logf("the term of %s may end: other processes have held the join phase for %s", p.host.Name, time.Since(began))
@@ -200,9 +191,6 @@ func (l *leaderHealth) summary() string {
 	summary := fmt.Sprintf("%d tests of a healthy leader", l.applied)
 	if l.excused > 0 {
 		summary += fmt.Sprintf(", %d terms ended by a long join phase", l.excused)
-	}
-	if l.failed > 0 {
-		summary += fmt.Sprintf(", %d joins failed by a KIP-848 member", l.failed)
 	}
 	return summary
 }

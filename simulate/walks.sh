@@ -58,7 +58,7 @@ awk -v seconds=$(($(date +%s) - began)) '
   /^seed / {
     runs++; failed += /FAILED$/; dead += number("dead members")
     hours += number("virtual hours"); rebalances += number("rebalances"); faults += number("faults"); records += number("records")
-    recoveries += number("recoveries"); tests += number("tests of a healthy leader"); expired += number("terms ended"); interrupted += number("joins failed")
+    recoveries += number("recoveries"); tests += number("tests of a healthy leader"); expired += number("terms ended")
     conversions += number("conversions"); overlaps += number("overlaps"); rewinds += number("rewinds")
     consuming += /: Run/; retried += number("retried"); dead_lettered += number("dead-lettered"); forwarded += number("results")
     pauses += number("pauses"); seeks += number("seeks")
@@ -74,7 +74,6 @@ awk -v seconds=$(($(date +%s) - began)) '
     printf "partition handlers: %d opened, %d started, %d lost; %d warm moves, %d plans of a Balancer\n", opened, started, lost, warm, plain
     printf "overlap allowance: %d conversions to KIP-848 excused %d overlaps, %d rewinds and %d tokens\n", conversions, overlaps, rewinds, tokens
     printf "lease allowance: %d terms of a healthy leader ended because other processes exhausted a join phase\n", expired
-    printf "join allowance: %d terms of a healthy leader ended because a KIP-848 member interrupted a rebalance\n", interrupted
     if (dead) printf "dead members that Kafka kept, and that were removed as docs/concepts/rebalance-protocols.md says: %d\n", dead
   }' "$results"
 exit $code
