@@ -79,6 +79,7 @@ func (g *Group) synced(s syncResult) {
 		e.Member = info.LeaderID
 		e.Generation = info.Generation
 	}
+	g.lastAssigned.Store(&e)
 	g.events.Emit(e)
 	switch {
 	case isShared:
@@ -101,6 +102,14 @@ func (g *Group) synced(s syncResult) {
 	}
 	if rejoin && !delayed && client != nil {
 		client.ForceRebalance()
+	}
+}
+
+// RepeatAssigned emits the last Assigned event again. That event precedes kgo's partition callbacks, so an owner
+// that reports a revocation of assigned partitions in them must repeat it, or the partitions would seem gone.
+func (g *Group) RepeatAssigned() {
+	if e := g.lastAssigned.Load(); e != nil {
+		g.events.Emit(*e)
 	}
 }
 
