@@ -23,8 +23,9 @@ var errConverted = fmt.Errorf("%w: the group changed its protocol while the part
 // has rejoined.
 func (s *Session) beginSync(as membership.Identity) error {
 	l, suspended := s.keeper.Current()
-	leaseBegan := l != nil && suspended != lease.ErrUnconfirmed
-	leaseEnded := leaseBegan && (suspended != nil || l.Expired(time.Now()))
+	stopped := suspended != nil && suspended != lease.ErrUnconfirmed
+	// An unconfirmed lease expires too. No handler has run under it, but the member has read its start offsets.
+	leaseEnded := l != nil && (stopped || l.Expired(time.Now()))
 	if leaseEnded && s.membership.State().MayBeReadmitted(as.Generation) {
 		s.keeper.Suspend(l, fmt.Errorf("%w: %w", lease.ErrLost, lease.ErrReadmitted))
 		return lease.ErrReadmitted

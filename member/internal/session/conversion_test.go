@@ -2,6 +2,7 @@ package session
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -23,6 +24,8 @@ func TestReadmissionIsDecidedByLeaseAndGeneration(t *testing.T) {
 	}{
 		{"none", 2, true, nil},
 		{"unconfirmed", 2, true, nil},
+		{"unconfirmed and expired", 1, false, nil},
+		{"unconfirmed and expired", 2, true, lease.ErrReadmitted}, // its start offsets may be outdated
 		{"valid", 2, true, nil},
 		{"expired", 0, false, nil},
 		{"expired", 1, false, nil},
@@ -33,8 +36,8 @@ func TestReadmissionIsDecidedByLeaseAndGeneration(t *testing.T) {
 	} {
 		s := New(Config{Membership: new(membership.Tracker), Events: events.New(events.Config{})})
 		s.keeper = lease.NewKeeper(nil, func(error) {}, nil)
-		a := lease.Admission{Settings: kgox.Settings{Session: time.Hour, Rebalance: time.Hour}, Sent: time.Now(), Classic: c.lease == "unconfirmed"}
-		if c.lease == "expired" || c.lease == "unconfirmed" {
+		a := lease.Admission{Settings: kgox.Settings{Session: time.Hour, Rebalance: time.Hour}, Sent: time.Now(), Classic: strings.Contains(c.lease, "unconfirmed")}
+		if strings.Contains(c.lease, "expired") {
 			a.Sent = a.Sent.Add(-time.Hour)
 		}
 		if c.lease != "none" {
