@@ -7,9 +7,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -26,9 +28,17 @@ var statelessCommits = releasedCommits[:2]
 // commitsWithoutTransact are the releases without package transact.
 var commitsWithoutTransact = releasedCommits[:3]
 
+const (
+	franzGo       = "github.com/twmb/franz-go"
+	releasePrefix = "github.com/groupkit/release-" // of the modules that the test creates
+)
+
 // During a deploy, members of two versions share a group, and either may lead. Each release is
 // unpacked as a module with its own path, so that one binary can import all of them. That needs
 // another go.mod, so the scenarios in testdata/versions run in a child process.
+//
+// The releases use the kgo package that the latest of them was tested with, as its users do. If today's differs,
+// that package becomes such a module too.
 func TestMembersOfTwoVersionsShareAGroup(t *testing.T) {
 	// A fixed path for the sources lets Go cache the build. Concurrent runs share it, so writes are atomic.
 	shared, private := filepath.Join(os.Getenv("GROUPKIT_SIMULATE"), "releases"), t.TempDir()
@@ -74,19 +84,35 @@ func TestMembersOfTwoVersionsShareAGroup(t *testing.T) {
 	mod := read("go.mod")
 	added := map[string]string{filepath.Join(here, "together_test.go"): filepath.Join(here, "testdata/versions/together_test.go")}
 	added[filepath.Join(here, "together_transact_test.go")] = filepath.Join(here, "testdata/versions/transact_test.go")
-	for _, commit := range releasedCommits {
-		module := "github.com/groupkit/release-" + commit
-		for path, source := range sources[commit] {
-			write(shared, filepath.Join(commit, path), strings.ReplaceAll(source, `"github.com/groupkit/groupkit/`, `"`+module+`/`))
+	addModule := func(name string, files map[string]string, imports *strings.Replacer) {
+		for path, source := range files {
+			write(shared, filepath.Join(name, path), imports.Replace(source))
 		}
-		write(shared, commit+"/go.mod", "module "+module+"\n\ngo 1.26.0\n") // it uses today's franz-go
-		mod += fmt.Sprintf("\nrequire %s v0.0.0\nreplace %[1]s => %q\n", module, filepath.Join(shared, commit))
+		write(shared, name+"/go.mod", "module "+releasePrefix+name+"\n\ngo 1.26.0\n") // it uses today's dependencies
+		mod += fmt.Sprintf("\nrequire %s v0.0.0\nreplace %[1]s => %q\n", releasePrefix+name, filepath.Join(shared, name))
+	}
+
+	releasedKgo := franzGo + "/pkg/kgo"
+	version := testedFranzGo(t, sources[releasedCommits[len(releasedCommits)-1]])
+	if !strings.Contains(mod, franzGo+" "+version+"\n") {
+		name := "franz-go-" + strings.ReplaceAll(version, ".", "-")
+		releasedKgo = releasePrefix + name + "/pkg/kgo"
+		imports := strings.NewReplacer(`"`+franzGo+"/pkg/kgo", `"`+releasedKgo, `"`+franzGo+"/pkg/internal", `"`+releasePrefix+name+"/pkg/internal")
+		addModule(name, downloadKgo(t, version), imports)
+	}
+	t.Logf("the releases use the kgo package of franz-go %s", version)
+	connector := strings.ReplaceAll(read("testdata/versions/kgo_test.go"), "RELEASED_KGO", releasedKgo)
+	added[filepath.Join(here, "together_kgo_test.go")] = write(shared, "kgo_test.go", connector)
+
+	for _, commit := range releasedCommits {
+		imports := strings.NewReplacer(`"github.com/groupkit/groupkit/`, `"`+releasePrefix+commit+"/", `"`+franzGo+`/pkg/kgo"`, `"`+releasedKgo+`"`)
+		addModule(commit, sources[commit], imports)
 		if !slices.Contains(mixed, commit) {
 			continue // only the packages that a test imports are compiled
 		}
 		// A tag such as v1.2.0 cannot be part of an identifier.
 		identifier := strings.NewReplacer(".", "_", "-", "_").Replace(commit)
-		placeholders := strings.NewReplacer("COMMIT", commit, "RELEASE", identifier)
+		placeholders := strings.NewReplacer("RELEASED_KGO", releasedKgo, "COMMIT", commit, "RELEASE", identifier)
 		adapt := func(name string) {
 			adapter := name + identifier + "_test.go"
 			added[filepath.Join(here, adapter)] = write(shared, adapter, placeholders.Replace(read("testdata/versions/"+name+"_test.go")))
@@ -118,6 +144,45 @@ func TestMembersOfTwoVersionsShareAGroup(t *testing.T) {
 			t.Errorf("the output lacks %q", want)
 		}
 	}
+}
+
+// testedFranzGo returns the version of franz-go that a release requires. Its archive has no go.mod.
+func testedFranzGo(t *testing.T, release map[string]string) string {
+	t.Helper()
+	const file = "internal/kgox/check.go"
+	match := regexp.MustCompile(`testedVersion += "(.+)"`).FindStringSubmatch(release[file])
+	if match == nil {
+		t.Fatalf("%s of the latest release has no testedVersion, want the version of franz-go that it requires", file)
+	}
+	return match[1]
+}
+
+// downloadKgo returns the files of package kgo and of franz-go's internal packages by their paths, without tests.
+func downloadKgo(t *testing.T, version string) map[string]string {
+	t.Helper()
+	download := exec.Command("go", "mod", "download", "-json", franzGo+"@"+version)
+	download.Dir = t.TempDir() // so that no go.sum changes
+	output, err := download.Output()
+	var module struct{ Dir string }
+	if err := cmp.Or(err, json.Unmarshal(output, &module)); err != nil {
+		t.Fatalf("cannot download franz-go %s: %v\n%s", version, err, output)
+	}
+	files := make(map[string]string)
+	root := os.DirFS(module.Dir)
+	err = fs.WalkDir(root, "pkg", func(path string, _ fs.DirEntry, err error) error {
+		needed := strings.HasPrefix(path, "pkg/kgo/") || strings.HasPrefix(path, "pkg/internal/")
+		isSource := strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go")
+		if err != nil || !needed || !isSource {
+			return err
+		}
+		content, err := fs.ReadFile(root, path)
+		files[path] = string(content)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return files
 }
 
 // unpack returns the files of an archive by their paths.

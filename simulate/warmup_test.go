@@ -17,10 +17,13 @@ import (
 const (
 	warmUp   = 2 * time.Minute
 	openTime = time.Minute
+
+	warmSession   = 10 * time.Second
+	warmHeartbeat = time.Second
 )
 
 func warmConfig(opts ...kgo.Opt) member.Config {
-	return member.Config{WarmUp: warmUp, HandOver: true, Client: append(opts, kgo.SessionTimeout(10*time.Second), kgo.HeartbeatInterval(time.Second))}
+	return member.Config{WarmUp: warmUp, HandOver: true, Client: append(opts, kgo.SessionTimeout(warmSession), kgo.HeartbeatInterval(warmHeartbeat))}
 }
 
 func slowOpen(takes time.Duration) func(context.Context, member.Partition) error {

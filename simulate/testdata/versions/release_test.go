@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 
+	oldkgo "RELEASED_KGO"
 	oldassign "github.com/groupkit/release-COMMIT/assign"
 	old "github.com/groupkit/release-COMMIT/member"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -23,7 +24,10 @@ func init() {
 		}
 	}
 	join := func(h *Host, s memberSettings, handler member.Handler) versionProcess {
-		cfg := old.Config{Group: "g", Topics: []string{"t"}, Client: append(h.Opts(), s.opts()...)}
+		cfg := old.Config{Group: "g", Topics: []string{"t"}, Client: releaseOpts(h)}
+		if s.instance != "" {
+			cfg.Client = append(cfg.Client, oldkgo.InstanceID(s.instance))
+		}
 		cfg.Lead = lead(h)
 		if s.traits {
 			cfg.Traits = old.Traits{Capacity: 2, Labels: map[string]string{"zone": "a"}}
@@ -49,8 +53,15 @@ func init() {
 		if err != nil {
 			h.c.t.Fatal(err)
 		}
-		each := old.Each(func(ctx context.Context, r *kgo.Record) error { return handler(ctx, []*kgo.Record{r}) })
-		go func() { _ = m.Run(context.Background(), old.Handler(h.handles("g", member.Handler(each)))) }()
+		each := old.Each(func(ctx context.Context, r *oldkgo.Record) error {
+			return releaseHandler(handler)(ctx, []*oldkgo.Record{r})
+		})
+		checked := func(ctx context.Context, records []*oldkgo.Record) error {
+			// Each recognizes the member's own records, so only the checks get copies.
+			handle := func(ctx context.Context, _ []*kgo.Record) error { return each(ctx, records) }
+			return releaseHandler(h.handles("g", handle))(ctx, records)
+		}
+		go func() { _ = m.Run(context.Background(), checked) }()
 		h.c.t.Cleanup(func() { h.closed(m.Close) })
 		return versionProcess{
 			leading: m.Leading, close: m.Close, owned: func() int { return m.Health().Owned },
@@ -59,7 +70,7 @@ func init() {
 		}
 	}
 	elect := func(h *Host) versionProcess {
-		e, err := old.Elect("e", old.ElectionConfig{Client: h.Opts(), Lead: lead(h), Payload: []byte(h.Name)})
+		e, err := old.Elect("e", old.ElectionConfig{Client: releaseOpts(h), Lead: lead(h), Payload: []byte(h.Name)})
 		if err != nil {
 			h.c.t.Fatal(err)
 		}
@@ -70,7 +81,7 @@ func init() {
 		}}
 	}
 	observe := func(h *Host, traits func(float64, map[string]string), announced func(string)) versionProcess {
-		cfg := old.Config{Group: "g", Topics: []string{"t"}, Client: h.Opts()}
+		cfg := old.Config{Group: "g", Topics: []string{"t"}, Client: releaseOpts(h)}
 		cfg.OnPlan = func(_ context.Context, r old.Round) (oldassign.Plan, error) {
 			for _, m := range r.Problem.Members {
 				traits(m.Capacity, m.Labels)
@@ -86,7 +97,7 @@ func init() {
 		if err != nil {
 			h.c.t.Fatal(err)
 		}
-		go func() { _ = m.Run(context.Background(), func(context.Context, []*kgo.Record) error { return nil }) }()
+		go func() { _ = m.Run(context.Background(), func(context.Context, []*oldkgo.Record) error { return nil }) }()
 		h.c.t.Cleanup(func() { h.closed(m.Close) })
 		return versionProcess{close: m.Close, owned: func() int { return m.Health().Owned }}
 	}

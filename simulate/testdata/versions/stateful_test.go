@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	oldkgo "RELEASED_KGO"
 	oldassign "github.com/groupkit/release-COMMIT/assign"
 	old "github.com/groupkit/release-COMMIT/member"
 
@@ -23,10 +24,11 @@ func init() {
 		}
 	}
 	statefulVersions["COMMIT"] = func(h *Host, kip848 bool, script Stateful) versionProcess {
-		cfg := old.Config{Group: "g", Topics: []string{"t"}, Client: h.Opts(), GroupProtocol: old.ConsumerProtocol}
+		cfg := old.Config{Group: "g", Topics: []string{"t"}, Client: releaseOpts(h), GroupProtocol: old.ConsumerProtocol}
 		if !kip848 {
-			warm := warmConfig(h.Opts()...)
-			cfg.GroupProtocol, cfg.WarmUp, cfg.HandOver, cfg.Client = old.ClassicProtocol, warm.WarmUp, warm.HandOver, warm.Client
+			warm := warmConfig()
+			cfg.GroupProtocol, cfg.WarmUp, cfg.HandOver = old.ClassicProtocol, warm.WarmUp, warm.HandOver
+			cfg.Client = releaseOpts(h, oldkgo.SessionTimeout(warmSession), oldkgo.HeartbeatInterval(warmHeartbeat))
 			cfg.JoinData = func() []byte { return []byte(h.Name) }
 			cfg.OnPlan = func(_ context.Context, r old.Round) (oldassign.Plan, error) {
 				r.Proposed.Data = make(map[string][]byte)
@@ -74,6 +76,10 @@ type handlerOfRELEASE struct{ member.PartitionHandler }
 
 func (h handlerOfRELEASE) Start(ctx context.Context, fence old.Fence) (int64, error) {
 	return h.PartitionHandler.Start(ctx, member.Fence(fence))
+}
+
+func (h handlerOfRELEASE) Handle(ctx context.Context, records []*oldkgo.Record) error {
+	return releaseHandler(h.PartitionHandler.Handle)(ctx, records)
 }
 
 func (h handlerOfRELEASE) Close(ctx context.Context, cause error) error {

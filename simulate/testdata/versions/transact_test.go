@@ -15,14 +15,25 @@ import (
 	"github.com/groupkit/groupkit/member/transact"
 )
 
-type transactVersion func(context.Context, []kgo.Opt, transact.Transform) error
+type transactVersion func(context.Context, *membertest.Kafka, transact.Transform) error
 
-func currentTransact(ctx context.Context, opts []kgo.Opt, transform transact.Transform) error {
+func currentTransact(ctx context.Context, k *membertest.Kafka, transform transact.Transform) error {
+	opts := append(k.Client(), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.AdjustFetchOffsetsFn(rewindTo(kgo.NewOffset().At(0))))
 	m, err := member.New(member.Config{Group: "g", Topics: []string{"in"}, Client: opts})
 	if err != nil {
 		return err
 	}
 	return transact.Run(ctx, m, transform)
+}
+
+// rewindTo makes each owner rewind the member's group, as a crash would, so only the second group prevents duplicates.
+func rewindTo[Offset any](start Offset) func(context.Context, map[string]map[int32]Offset) (map[string]map[int32]Offset, error) {
+	return func(_ context.Context, offsets map[string]map[int32]Offset) (map[string]map[int32]Offset, error) {
+		for partition := range offsets["in"] {
+			offsets["in"][partition] = start
+		}
+		return offsets, nil
+	}
 }
 
 // alternateTransactVersions deploys, rolls back and deploys again. It runs on kfake, because the simulated
@@ -36,16 +47,8 @@ func alternateTransactVersions(t *testing.T, releasedTransact transactVersion) {
 			ctx, cancel := context.WithCancel(t.Context())
 			var transformed atomic.Int64
 			var running sync.WaitGroup
-			// Each owner rewinds the member's group, as a crash would, so only the second group prevents duplicates.
-			rewind := kgo.AdjustFetchOffsetsFn(func(_ context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
-				for partition := range offsets["in"] {
-					offsets["in"][partition] = kgo.NewOffset().At(0)
-				}
-				return offsets, nil
-			})
 			running.Go(func() {
-				opts := append(k.Client(), kgo.FetchIsolationLevel(kgo.ReadCommitted()), rewind)
-				err := run(ctx, opts, func(_ context.Context, r *kgo.Record) ([]*kgo.Record, error) {
+				err := run(ctx, k, func(_ context.Context, r *kgo.Record) ([]*kgo.Record, error) {
 					transformed.Add(1)
 					time.Sleep(300 * time.Millisecond)
 					return []*kgo.Record{{Topic: "out", Key: fmt.Append(nil, r.Partition), Value: fmt.Append(nil, r.Offset)}}, nil
