@@ -193,7 +193,7 @@ func TestSubscriptionChangesReachAutoBalance(t *testing.T) {
 	})
 }
 
-// kgo then lists the partitions that the member gains twice.
+// kgo then has two reasons to list a partition that the member gains, and must list it once.
 func TestSubscriptionRestoredDuringARebalanceOpensEachPartitionOnce(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("old", 2)
