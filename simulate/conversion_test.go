@@ -110,6 +110,41 @@ func TestAConversionAfterAnInterruptedRebalanceReassignsOwnedPartitions(t *testi
 	}
 }
 
+// An owner that is waiting for that restarted rebalance learns of the conversion, which fails its JoinGroup. It
+// must stop its handlers then, because its next assignment may come much later than that of the new owner.
+func TestAConversionAfterAnInterruptedRebalanceStopsTheHandlersOfAWaitingOwner(t *testing.T) {
+	simulate(t, Setup{}, func(t *T, c *Cluster) {
+		planning := make(chan struct{})
+		delayPlan := sync.OnceFunc(func() {
+			close(planning)
+			time.Sleep(2 * time.Second)
+		})
+		var cfg member.Config
+		cfg.OnPlan = func(_ context.Context, r member.Rebalance) (assign.Plan, error) {
+			if len(r.Problem.Members) > 1 {
+				delayPlan()
+			}
+			return r.Proposed, nil
+		}
+		host := c.Host("a")
+		owner := host.JoinPartitions(cfg, Stateful{})
+		time.Sleep(10 * time.Second)
+		slow := c.Host("b")
+		follower := slow.JoinPartitions(member.Config{}, Stateful{})
+		<-planning
+		slow.DelayJoins(20 * time.Second) // keeps the next rebalance waiting
+		third := c.Host("c").JoinPartitions(member.Config{}, Stateful{})
+		time.Sleep(5 * time.Second)
+
+		began := time.Now()
+		host.DelayJoins(10 * time.Second)
+		converter := c.Host("d").JoinPartitions(member.Config{GroupProtocol: member.ConsumerProtocol}, Stateful{})
+		time.Sleep(5 * time.Second)
+		c.handling.wantTakeover("a", "d", began)
+		awaitOwned(t, 1, owner, follower, third, converter)
+	})
+}
+
 // A group with server-side assignment starts a timer when it tells a classic member to rejoin. The timer survives a
 // conversion to the classic protocol and the rebalance after it, and evicts the member after the next conversion.
 func TestConversionLeavesAJoinTimerThatNoLeaseOutlives(t *testing.T) {

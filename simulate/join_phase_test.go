@@ -220,10 +220,10 @@ func TestAGroupIsConvertedWhileItsLeaderJoins(t *testing.T) {
 	})
 }
 
-// wantNoLoss fails the scenario if the member has ever lost its partitions.
+// wantNoLoss fails the scenario if the member has ever lost its partitions, or canceled its handlers.
 func wantNoLoss(t *T, m *Member) {
-	for _, e := range m.Events(member.EventLost) {
-		t.Errorf("%s lost its partitions (%v), want it to keep them", m.host.Name, e.Err)
+	for _, e := range m.Events(member.EventLost, member.EventFenced) {
+		t.Errorf("%s got the event %s (%v), want it to keep handling its partitions", m.host.Name, e.Kind, e.Err)
 	}
 }
 

@@ -57,6 +57,13 @@ func (s State) MayBeReadmitted(generation int32) bool {
 	return s.JoinedAs == Converted || !sawEachGeneration
 }
 
+// ConversionMayFreePartitions reports whether the coordinator's stored assignment may lack partitions that a
+// rejoining member owns. A conversion to KIP-848 gives those to other members at once.
+//
+// After a failed SyncGroup, the coordinator has an assignment that the member never saw, or has cleared all
+// assignments. After a conversion back to the classic protocol, it has the broker's target assignment.
+func (s State) ConversionMayFreePartitions() bool { return s.Syncing != s.Synced || s.wasConverted }
+
 // AssignedByBroker reports whether a classic member's last JoinGroup response named no leader.
 func (s State) AssignedByBroker() bool { return s.Protocol != Consumer && s.JoinedAs == Converted }
 

@@ -38,6 +38,28 @@ func TestDowngradeIsReportedOnceIfItInterruptedARebalance(t *testing.T) {
 	}
 }
 
+func TestConversionMayFreePartitionsUnlessALeaderHasAssignedThem(t *testing.T) {
+	var tracker Tracker
+	for _, step := range []struct {
+		name   string
+		change func()
+		want   bool
+	}{
+		{"a rebalance", func() { rebalance(&tracker, 1, false) }, false},
+		{"a JoinGroup", tracker.BeginJoin, false},
+		{"a failed SyncGroup", func() { tracker.BeginSync(Identity{"m", 2}) }, true},
+		{"the next rebalance", func() { rebalance(&tracker, 3, false) }, false},
+		{"an assignment by the broker", func() { rebalance(&tracker, 4, true) }, true},
+		{"the return to classic", func() { tracker.SetGroupType(false) }, true},
+		{"the rebalance after it", func() { rebalance(&tracker, 5, false) }, false},
+	} {
+		step.change()
+		if got := tracker.State().ConversionMayFreePartitions(); got != step.want {
+			t.Errorf("after %s: got %t, want %t", step.name, got, step.want)
+		}
+	}
+}
+
 func TestStateFollowsAFallbackAndAConversion(t *testing.T) {
 	var tracker Tracker
 	for i, step := range []struct {

@@ -13,7 +13,21 @@ import (
 	"github.com/groupkit/groupkit/member/internal/request"
 )
 
-var errConverted = fmt.Errorf("%w: the group changed its protocol while the partition was being revoked", lease.ErrLost)
+var (
+	errConverted       = fmt.Errorf("%w: the group changed its protocol while the partition was being revoked", lease.ErrLost)
+	errJoinInterrupted = fmt.Errorf("%w: a KIP-848 member interrupted a rebalance, and may have been assigned this member's partitions", lease.ErrLost)
+)
+
+// joinInterrupted handles a JoinGroup that got REBALANCE_IN_PROGRESS, which means that a KIP-848 member has tried to
+// convert the group. kgo joins again and keeps its partitions, although their next owners may not wait for it.
+//
+// If the group was converted, beginSync then drops the partitions. Otherwise the handlers resume after the
+// rebalance. A term has a lease of its own, and continues.
+func (s *Session) joinInterrupted() {
+	if s.membership.State().ConversionMayFreePartitions() {
+		s.Suspend(errJoinInterrupted)
+	}
+}
 
 // beginSync records a SyncGroup request, or rejects it if the member may have been evicted unnoticed.
 //

@@ -60,6 +60,40 @@ func TestReadmissionIsDecidedByLeaseAndGeneration(t *testing.T) {
 	}
 }
 
+// The group stays classic, as it does if Kafka rejects the KIP-848 member.
+func TestConversionAttemptSuspendsHandlersOnlyAfterAFailedSync(t *testing.T) {
+	for name, syncFails := range map[string]bool{"synced": false, "unsynced": true} {
+		for _, p := range []protocol{classic, fallback} {
+			inGroup(t, name, p, func(t *testing.T, g *group) {
+				m := g.join()
+				pass(interval)
+				joins := 0
+				intercept(g, func(*kmsg.JoinGroupRequest) kmsg.Response {
+					joins++
+					if joins != 2 {
+						return nil
+					}
+					return &kmsg.JoinGroupResponse{ErrorCode: kerr.RebalanceInProgress.Code}
+				})
+				if syncFails {
+					g.fail(kerr.RebalanceInProgress, 1, kmsg.SyncGroup)
+				}
+				for range 2 {
+					m.client.ForceRebalance()
+					pass(timeout)
+				}
+				if fenced := m.all(events.Fenced); (len(fenced) > 0) != syncFails {
+					t.Errorf("got the Fenced events %+v, want any: %t", fenced, syncFails)
+				}
+				if lost := m.all(events.Lost); len(lost) > 0 {
+					t.Errorf("got the Lost events %+v, want none", lost)
+				}
+				m.wantWorking(t, 2)
+			})
+		}
+	}
+}
+
 func TestConversionDuringARevocationLosesThePartitions(t *testing.T) {
 	serverSide := kerr.UnknownMemberID.Code // the response to a probe
 	for name, c := range map[string]struct {
