@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -32,6 +33,10 @@ const (
 	franzGo       = "github.com/twmb/franz-go"
 	releasePrefix = "github.com/groupkit/release-" // of the modules that the test creates
 )
+
+// copiedPackages are the directories of franz-go that the releases do not share with the current code: kgo, its
+// internal packages, and kadm, which some releases pass a client to.
+var copiedPackages = []string{"pkg/kgo", "pkg/internal", "pkg/kadm"}
 
 // During a deploy, members of two versions share a group, and either may lead. Each release is
 // unpacked as a module with its own path, so that one binary can import all of them. That needs
@@ -92,21 +97,26 @@ func TestMembersOfTwoVersionsShareAGroup(t *testing.T) {
 		mod += fmt.Sprintf("\nrequire %s v0.0.0\nreplace %[1]s => %q\n", releasePrefix+name, filepath.Join(shared, name))
 	}
 
-	releasedKgo := franzGo + "/pkg/kgo"
 	version := testedFranzGo(t, sources[releasedCommits[len(releasedCommits)-1]])
+	releasedFranzGo, copyName := franzGo, "franz-go-"+strings.ReplaceAll(version, ".", "-")
 	if !strings.Contains(mod, franzGo+" "+version+"\n") {
-		name := "franz-go-" + strings.ReplaceAll(version, ".", "-")
-		releasedKgo = releasePrefix + name + "/pkg/kgo"
-		imports := strings.NewReplacer(`"`+franzGo+"/pkg/kgo", `"`+releasedKgo, `"`+franzGo+"/pkg/internal", `"`+releasePrefix+name+"/pkg/internal")
-		addModule(name, downloadKgo(t, version), imports)
+		releasedFranzGo = releasePrefix + copyName
 	}
+	var franzGoImports []string
+	for _, dir := range copiedPackages {
+		franzGoImports = append(franzGoImports, `"`+franzGo+"/"+dir, `"`+releasedFranzGo+"/"+dir)
+	}
+	if releasedFranzGo != franzGo {
+		addModule(copyName, copyFranzGo(t, version), strings.NewReplacer(franzGoImports...))
+	}
+	releasedKgo := releasedFranzGo + "/pkg/kgo"
 	t.Logf("the releases use the kgo package of franz-go %s", version)
 	connector := strings.ReplaceAll(read("testdata/versions/kgo_test.go"), "RELEASED_KGO", releasedKgo)
 	added[filepath.Join(here, "together_kgo_test.go")] = write(shared, "kgo_test.go", connector)
 
 	for _, commit := range releasedCommits {
-		imports := strings.NewReplacer(`"github.com/groupkit/groupkit/`, `"`+releasePrefix+commit+"/", `"`+franzGo+`/pkg/kgo"`, `"`+releasedKgo+`"`)
-		addModule(commit, sources[commit], imports)
+		ownImports := []string{`"github.com/groupkit/groupkit/`, `"` + releasePrefix + commit + "/"}
+		addModule(commit, sources[commit], strings.NewReplacer(slices.Concat(ownImports, franzGoImports)...))
 		if !slices.Contains(mixed, commit) {
 			continue // only the packages that a test imports are compiled
 		}
@@ -157,22 +167,34 @@ func testedFranzGo(t *testing.T, release map[string]string) string {
 	return match[1]
 }
 
-// downloadKgo returns the files of package kgo and of franz-go's internal packages by their paths, without tests.
-func downloadKgo(t *testing.T, version string) map[string]string {
+// copyFranzGo returns the sources of copiedPackages by their paths. kadm is a module of its own, in today's version.
+func copyFranzGo(t *testing.T, version string) map[string]string {
 	t.Helper()
-	download := exec.Command("go", "mod", "download", "-json", franzGo+"@"+version)
-	download.Dir = t.TempDir() // so that no go.sum changes
+	files := moduleSources(t, t.TempDir(), franzGo+"@"+version) // outside this module, so that its go.sum stays
+	for path, source := range moduleSources(t, ".", franzGo+"/pkg/kadm") {
+		files["pkg/kadm/"+path] = source
+	}
+	maps.DeleteFunc(files, func(path, _ string) bool {
+		return !slices.ContainsFunc(copiedPackages, func(dir string) bool { return strings.HasPrefix(path, dir+"/") })
+	})
+	return files
+}
+
+// moduleSources runs go mod download in dir, and returns the module's Go files by their paths, without tests.
+func moduleSources(t *testing.T, dir, query string) map[string]string {
+	t.Helper()
+	download := exec.Command("go", "mod", "download", "-json", query)
+	download.Dir = dir
 	output, err := download.Output()
 	var module struct{ Dir string }
 	if err := cmp.Or(err, json.Unmarshal(output, &module)); err != nil {
-		t.Fatalf("cannot download franz-go %s: %v\n%s", version, err, output)
+		t.Fatalf("cannot download %s: %v\n%s", query, err, output)
 	}
 	files := make(map[string]string)
 	root := os.DirFS(module.Dir)
-	err = fs.WalkDir(root, "pkg", func(path string, _ fs.DirEntry, err error) error {
-		needed := strings.HasPrefix(path, "pkg/kgo/") || strings.HasPrefix(path, "pkg/internal/")
+	err = fs.WalkDir(root, ".", func(path string, _ fs.DirEntry, err error) error {
 		isSource := strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go")
-		if err != nil || !needed || !isSource {
+		if err != nil || !isSource {
 			return err
 		}
 		content, err := fs.ReadFile(root, path)
