@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/testutil/greynet"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -43,6 +44,39 @@ func TestAKIP848GroupEvictsAndReadmitsAClassicMember(t *testing.T) {
 		if left.Load() {
 			t.Errorf("a sent a LeaveGroup, want none: it could arrive after a has rejoined under the same ID")
 		}
+	})
+}
+
+// No heartbeat of the member succeeds before its eviction, so it handles nothing. Its start offset is outdated anyway.
+func TestReadmissionIsDetectedBeforeTheFirstHeartbeat(t *testing.T) {
+	simulate(t, Setup{Topics: map[string]int32{"t": 1, "u": 1}}, func(t *T, c *Cluster) {
+		c.CheckCommits()
+		c.Produce("t", 100*time.Millisecond)
+		c.Host("keeper").Join(member.Config{GroupProtocol: member.ConsumerProtocol, Topics: []string{"u"}}, nil)
+		time.Sleep(10 * time.Second)
+
+		a := c.Host("a")
+		healed := time.Now().Add(25 * time.Second)
+		a.OnRequest(func(conn *greynet.Conn, key kmsg.Key) {
+			if key == kmsg.Heartbeat {
+				conn.Up.Hold(time.Until(healed))
+				conn.Up.Wait(conn.Broken())
+			}
+		})
+		m := a.Join(member.Config{Client: []kgo.Opt{kgo.SessionTimeout(10 * time.Second), kgo.HeartbeatInterval(time.Second)}}, Work(time.Second))
+		time.Sleep(500 * time.Millisecond)
+		a.DelayJoins(time.Until(healed))
+		m.Client().ForceRebalance()
+
+		time.Sleep(12 * time.Second)
+		between := c.Host("b").Join(member.Config{GroupProtocol: member.ConsumerProtocol}, nil)
+		time.Sleep(10 * time.Second)
+		shut(t, between)
+		time.Sleep(time.Minute)
+		if lost := m.Events(member.EventLost); len(lost) != 1 {
+			t.Errorf("got the losses %v, want one", lost)
+		}
+		c.handling.wantTakeover("b", "a", healed)
 	})
 }
 
