@@ -13,7 +13,7 @@ var (
 	errWaitsForItself = errors.New("WaitCaughtUp was called with a handler's context, and would wait for that handler: call it on another goroutine, with the context of the program")
 	errRunReturned    = errors.New("Run has returned")
 	errNotJoined      = errors.New("the member has not joined the group")
-	errAssigning      = errors.New("the member is receiving its partitions")
+	errAssigning      = errors.New("the member waits for its partitions in a rebalance")
 )
 
 // WaitCaughtUp returns nil once the group has committed every record that the
@@ -27,7 +27,8 @@ var (
 // # What it waits for
 //
 // The topics are the subscription at the call, until one is removed from it.
-// Patterns are matched against fresh metadata, without Kafka's internal topics.
+// Patterns are matched against fresh metadata, without Kafka's internal topics;
+// the member itself finds a new topic only within kgo.MetadataMaxAge.
 // Every copy of a program waits for the whole group, even a copy without
 // partitions. The member must also have joined, and have reached the end of its
 // own partitions, so a rewind by [Member.Seek] or [PartitionHandler.Start]
@@ -56,20 +57,23 @@ var (
 //
 // # Limits
 //
-//   - Retry and replay topics do not count, so retries may still be pending.
+//   - Retry and replay topics do not count unless Config.Topics lists them, so
+//     retries may still be pending.
 //   - It cannot see topics that ACLs hide from a pattern.
 //   - It cannot see a rewind in a partition that this member does not own yet.
 //     A cache should therefore use a new group ID at each start.
 //   - It waits for an open transaction if aborted or compacted records directly
 //     precede it, because the member commits past those only with the next record.
-//   - With kgo.LookbackOffset, a partition without a commit gets one only with its
-//     first record. The call waits if all records are older than the lookback.
+//   - A partition without a valid commit can also need another record. That happens
+//     if it starts after its last record, and the member could not resolve that offset:
+//     with kgo.LookbackOffset, or if its leader was unavailable at the assignment.
 //
 // # Requests
 //
-// A call lists the ends, and then sends nothing while the member's own
-// partitions lag. After that, all calls share one round of requests per second,
-// which needs no further ACL. It returns within 3 s of the last commit.
+// A call lists the ends, and retries those that it cannot see. It sends nothing
+// else while the member's own partitions lag, unless their leader fails. All calls
+// share at most one round of requests per second, which needs no further ACL.
+// A call returns within 3 s of the last commit.
 func (m *Member) WaitCaughtUp(ctx context.Context) error {
 	if m.consumer.IsHandlerContext(ctx) {
 		return errWaitsForItself
@@ -79,9 +83,10 @@ func (m *Member) WaitCaughtUp(ctx context.Context) error {
 
 func (m *Member) newCatchUp() *catchup.Watcher {
 	retries := m.cfg.retries()
-	cfg := catchup.Config{
-		Channel: m.channel, Member: m.catchUpState, ResolveStarts: m.consumer.ResolveStarts, Obstacle: m.consumer.Obstacle,
-		IsAuxiliary: func(topic string) bool { return retries.IsAuxiliary(topic) && !slices.Contains(m.listedTopics, topic) },
+	cfg := catchup.Config{Channel: m.channel, Member: m.catchUpState, Obstacle: m.consumer.Obstacle}
+	cfg.IsAuxiliary = func(topic string) bool {
+		isListed := slices.Contains(m.listedTopics, topic) // it may be the user's only topic
+		return retries.IsAuxiliary(topic) && !isListed
 	}
 	if retries.Patterns {
 		cfg.Patterns = m.listedTopics
@@ -89,18 +94,18 @@ func (m *Member) newCatchUp() *catchup.Watcher {
 	return catchup.New(cfg)
 }
 
-// catchUpState implements catchup.Config.Member. It reads the membership first, so that a member that has
-// joined is never seen without the partitions that it was assigned.
+// catchUpState implements catchup.Config.Member. It checks for a rebalance before and after it reads the partitions,
+// so that a member never seems to have joined without them.
 func (m *Member) catchUpState() catchup.Member {
-	var state catchup.Member
-	switch status := m.session.Status(); {
+	status := m.session.Status()
+	wasAssigning := m.assigning.Load()
+	state := catchup.Member{Topics: m.consumer.Topics(), Owned: m.consumer.Positions()}
+	switch {
 	case !status.Joined:
-		state.Unjoined = withCause(errNotJoined, status.Err)
-	case m.assigning.Load():
-		state.Unjoined = errAssigning
+		state.NotJoined = withCause(errNotJoined, status.Err)
+	case wasAssigning || m.assigning.Load():
+		state.NotJoined = errAssigning
 	}
-	state.Topics = m.consumer.Topics()
-	state.Owned = m.consumer.Positions()
 	return state
 }
 

@@ -64,7 +64,7 @@ type Member struct {
 	background     sync.WaitGroup
 	stopBackground context.CancelFunc
 	callbacks      xsync.Mutex // held during the partition callbacks
-	assigning      atomic.Bool // the member has joined, but may not have added its partitions yet
+	assigning      atomic.Bool // a rebalance has yet to give the member its partitions
 	leaveOnce      sync.Once
 	finished       chan struct{} // closed when the member is closed
 

@@ -46,6 +46,7 @@ import (
 func (m *Member) Run(ctx context.Context, handle Handler) error {
 	work, err := handle.work()
 	if err != nil {
+		m.catchUp.Interrupt(withCause(errRunReturned, err))
 		return err
 	}
 	run, err := m.start(ctx, work)
@@ -54,7 +55,7 @@ func (m *Member) Run(ctx context.Context, handle Handler) error {
 	}
 	defer context.AfterFunc(ctx, func() { run.Stop(nil) })()
 	err = run.Wait()
-	m.catchUp.Interrupt(withCause(errRunReturned, cmp.Or(err, ctx.Err())))
+	m.catchUp.Interrupt(withCause(errRunReturned, cmp.Or(err, context.Cause(ctx))))
 	return err
 }
 
@@ -127,7 +128,7 @@ func (m *Member) runUntil(ctx context.Context, work consume.Work, err error) err
 		running, cancel := context.WithCancel(context.Background())
 		defer cancel()
 		unwatch := context.AfterFunc(ctx, func() {
-			m.catchUp.Close(withCause(ErrClosed, ctx.Err()))
+			m.catchUp.Close(withCause(ErrClosed, context.Cause(ctx)))
 			if m.cfg.HandOver {
 				m.handOver(running)
 			}

@@ -1,4 +1,4 @@
-// Package catchup implements member.Member.WaitCaughtUp.
+// Package catchup implements member.Member.WaitCaughtUp. It only observes, and changes nothing in the member.
 //
 //	Wait ─► goal.query ─► Watcher.Run ─► snapshot ─► goal.observe ─► goal.isReached
 //
@@ -7,8 +7,6 @@
 // the member's own partitions have arrived there too.
 //
 // A snapshot is one round of requests, which all waiting calls share. [Watcher.Run] takes at most one per second,
-// and none unless a goal needs it. A goal needs none while one of the member's own partitions lags.
-//
-// The package only observes, with one exception. If a partition starts at the end and the member could not list that
-// offset, it has no commit until a record arrives, so the watcher has the member try again.
+// and none unless a goal needs it. Once it has listed the ends, a goal needs none while the member has work left
+// on one of its own partitions.
 package catchup

@@ -69,7 +69,10 @@ func (g *goal) lagging(m Member) iter.Seq2[*target, Owned] {
 		for _, topic := range g.subscribed(m) {
 			for _, t := range topic.targets {
 				own, isOwned := m.Owned[t.id]
-				if isOwned && t.lags(own) && !yield(t, own) {
+				if !isOwned || !t.lags(own) {
+					continue
+				}
+				if !yield(t, own) {
 					return
 				}
 			}
@@ -88,14 +91,15 @@ func (g *goal) checkStopped(m Member) error {
 }
 
 // needsSnapshot reports whether the goal has anything to learn from the brokers.
-func (g *goal) needsSnapshot(m Member) bool {
-	if g.suspectsLoss || !g.isListed(m) {
+func (g *goal) needsSnapshot(m Member) bool { return !g.isListed(m) || g.needsVerdict(m) }
+
+// needsVerdict reports whether a snapshot of all partitions could end the wait.
+func (g *goal) needsVerdict(m Member) bool {
+	if g.suspectsLoss {
 		return true
 	}
 	for t, own := range g.lagging(m) {
-		// The high watermark is the lower one if the log was truncated or recreated, which a snapshot then shows.
-		hasWork := own.Position < 0 || own.Position < min(t.log.End, own.HighWatermark)
-		if hasWork && !own.Unresolved {
+		if t.hasWork(own) {
 			return false
 		}
 	}
@@ -118,14 +122,18 @@ func (g *goal) query(m Member) query {
 	q := newQuery()
 	q.matchPatterns = g.unmatched != nil
 	q.listBounds = !g.isListed(m)
-	for _, own := range g.lagging(m) {
-		q.resolveStarts = q.resolveStarts || own.Unresolved
-	}
+	needsVerdict := g.needsVerdict(m)
 	for _, topic := range g.subscribed(m) {
-		q.topics[topic.name] = true
+		q.topics[topic.name] = namedPartitions
+		if topic.targets == nil {
+			q.topics[topic.name] = wholeTopic
+		}
 		for _, t := range topic.targets {
-			if t.hasRecords() && t.epoch >= 0 {
-				q.epochs[t.id] = t.epoch
+			switch {
+			case !t.listed:
+				q.partitions[t.id] = -1
+			case t.hasRecords() && needsVerdict:
+				q.partitions[t.id] = t.epoch
 			}
 		}
 	}
@@ -134,27 +142,32 @@ func (g *goal) query(m Member) query {
 
 // observe applies a snapshot of the goal's query. It returns an error if records that the goal waits for are lost.
 func (g *goal) observe(s snapshot, m Member) error {
-	switch {
-	case g.unmatched == nil:
-	case len(s.matches) > 0:
-		g.unmatched = nil
-		g.addTopics(s.matches)
-	default:
-		g.unmatched = cmp.Or(s.metadataErr, fmt.Errorf("no topic that the member may describe matches %q", g.cfg.Patterns))
+	if g.unmatched != nil {
+		g.match(s)
 	}
-
 	for _, topic := range g.topics {
 		topic.unseen = errNotSeenYet // also for one that is added to the subscription again
 	}
 	var lost error
 	for _, topic := range g.subscribed(m) {
-		lost = cmp.Or(lost, topic.observe(s))
+		err := topic.observe(s)
+		lost = cmp.Or(lost, err)
 	}
 	if lost != nil && g.suspectsLoss {
 		return lost
 	}
 	g.suspectsLoss = lost != nil
 	return nil
+}
+
+// match adopts the topics that the patterns match, if there are any.
+func (g *goal) match(s snapshot) {
+	if len(s.matches) == 0 {
+		g.unmatched = cmp.Or(s.metadataErr, fmt.Errorf("no topic that the member may describe matches %q", g.cfg.Patterns))
+		return
+	}
+	g.unmatched = nil
+	g.addTopics(s.matches)
 }
 
 func (topic *topicGoal) observe(s snapshot) (lost error) {
@@ -181,30 +194,31 @@ func (topic *topicGoal) observe(s snapshot) (lost error) {
 		}
 	}
 	for _, t := range topic.targets {
-		lost = cmp.Or(lost, t.observe(s, topic.id))
+		err := t.observe(s, topic.id)
+		lost = cmp.Or(lost, err)
 	}
 	return lost
 }
 
 // isReached reports whether the wait is over. Call it right after observe.
 func (g *goal) isReached(m Member) bool {
-	for range g.lagging(m) {
-		return false
+	isPending := func(t *target) bool {
+		own, isOwned := m.Owned[t.id]
+		return t.pending != nil || (isOwned && t.lags(own))
 	}
-	isPending := func(t *target) bool { return t.pending != nil }
 	for _, topic := range g.subscribed(m) {
 		if topic.unseen != nil || slices.ContainsFunc(topic.targets, isPending) {
 			return false
 		}
 	}
-	return g.unmatched == nil && m.Unjoined == nil
+	return g.unmatched == nil && m.NotJoined == nil
 }
 
 // explain adds to cause what the goal still waits for. The reasons are only text, because a request's timeout
 // must not look like that of the caller.
 func (g *goal) explain(cause error, m Member) error {
 	var reasons []string
-	for _, err := range []error{m.Unjoined, g.unmatched} {
+	for _, err := range []error{m.NotJoined, g.unmatched} {
 		if err != nil {
 			reasons = append(reasons, err.Error())
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
@@ -57,10 +58,10 @@ func endsAt(offset int64) change {
 	}
 }
 
-func inEpoch(epoch int32, earlier *kgo.EpochOffset) change {
+func inEpoch(epoch int32, epochEnd *kgo.EpochOffset) change {
 	return func(_ *snapshot, log *logState) {
 		log.epoch = epoch
-		log.earlier = earlier
+		log.epochEnd = epochEnd
 	}
 }
 
@@ -78,16 +79,18 @@ func TestGoalJudgesSnapshots(t *testing.T) {
 		snapshots [][]change
 		want      string // "reached", or the start of "waits: " or "fails: " with a reason
 	}{
-		"committed":          {[][]change{{done}}, "reached"},
-		"one record short":   {[][]change{{committed(9, "")}}, "waits: t[0]: the group was at offset 9 of 10"},
-		"no commit":          {[][]change{{}}, "waits: t[0]: the group has no committed offset"},
-		"later records":      {[][]change{{}, {done, endsAt(50)}}, "reached"},
-		"expired":            {[][]change{{func(_ *snapshot, log *logState) { log.visible.Start = 10 }}}, "reached"},
-		"open transaction":   {[][]change{{committed(4, ""), func(_ *snapshot, log *logState) { log.visible.End = 4 }}}, "reached"},
-		"past the end":       {[][]change{{committed(11, "")}}, "waits: t[0]: the committed offset 11 is past"},
-		"of a deleted topic": {[][]change{{committed(10, former)}}, "waits: t[0]: the committed offset 10 belongs to a deleted topic"},
-		"no coordinator":     {[][]change{{done}, {func(s *snapshot, _ *logState) { s.commitsErr = kerr.NotCoordinator }}}, "waits: t[0]: cannot fetch"},
-		"no leader":          {[][]change{{}, {done, func(_ *snapshot, log *logState) { log.err = kerr.LeaderNotAvailable }}}, "waits: t[0]: cannot list"},
+		"committed":           {[][]change{{done}}, "reached"},
+		"one record short":    {[][]change{{committed(9, "")}}, "waits: t[0]: the group was at offset 9 of 10"},
+		"no commit":           {[][]change{{}}, "waits: t[0]: the group has no committed offset"},
+		"later records":       {[][]change{{}, {done, endsAt(50)}}, "reached"},
+		"expired":             {[][]change{{func(_ *snapshot, log *logState) { log.visible.Start = 10 }}}, "reached"},
+		"open transaction":    {[][]change{{committed(4, ""), func(_ *snapshot, log *logState) { log.visible.End = 4 }}}, "reached"},
+		"past the end":        {[][]change{{committed(11, "")}}, "waits: t[0]: the committed offset 11 is past"},
+		"past the former end": {[][]change{{committed(11, "")}, {committed(11, ""), endsAt(20)}}, "waits: t[0]: the committed offset 11 is past"},
+		"corrected":           {[][]change{{committed(11, "")}, {committed(11, "m"), endsAt(20)}}, "reached"},
+		"of a deleted topic":  {[][]change{{committed(10, former)}}, "waits: t[0]: the committed offset 10 belongs to a deleted topic"},
+		"no coordinator":      {[][]change{{done}, {func(s *snapshot, _ *logState) { s.commitsErr = kerr.NotCoordinator }}}, "waits: t[0]: cannot fetch"},
+		"no leader":           {[][]change{{}, {done, func(_ *snapshot, log *logState) { log.err = kerr.LeaderNotAvailable }}}, "waits: t[0]: cannot list"},
 
 		"not created yet":        {[][]change{{missing}, {missing}}, `waits: topic "t": UNKNOWN_TOPIC`},
 		"created later":          {[][]change{{missing}, {done}}, "reached"},
@@ -133,6 +136,7 @@ func TestGoalFollowsTheMembersOwnPartitions(t *testing.T) {
 		"rewound":            {own: Owned{Position: 3, Committed: 10, HighWatermark: 10}},
 		"yet to commit":      {own: Owned{Position: 10, Committed: 3, HighWatermark: 10}, needsSnapshot: true},
 		"a shorter log":      {own: Owned{Position: 7, Committed: 7, HighWatermark: 7}, needsSnapshot: true},
+		"perhaps deleted":    {own: Owned{Position: 3, Committed: 3, HighWatermark: 10, MayBeDeleted: true}, needsSnapshot: true},
 		"stopped before":     {own: Owned{Position: 9, Committed: 9, HighWatermark: 10, Stopped: stop}, fails: true},
 		"stopped at the end": {own: Owned{Position: 10, Committed: 9, HighWatermark: 50, Stopped: stop}, needsSnapshot: true},
 	} {
@@ -147,9 +151,31 @@ func TestGoalFollowsTheMembersOwnPartitions(t *testing.T) {
 	}
 }
 
+func TestGoalQueriesOnlyThePartitionsThatMatter(t *testing.T) {
+	second, third := kgox.TP("t", 1), kgox.TP("t", 2)
+	s := snapshotWith(withTopic(topicState{id: topicID, partitions: 3}))
+	s.logs[second] = logState{visible: &kgox.Log{}}
+	s.logs[third] = logState{err: kerr.LeaderNotAvailable}
+	g := newTestGoal()
+	if err := g.observe(s, subscriber(nil)); err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		owned map[kgox.TopicPartition]Owned
+		want  map[kgox.TopicPartition]int32
+	}{
+		"with work":    {map[kgox.TopicPartition]Owned{first: {HighWatermark: 10}}, map[kgox.TopicPartition]int32{third: -1}},
+		"without work": {nil, map[kgox.TopicPartition]int32{first: 3, third: -1}},
+	} {
+		if got := g.query(subscriber(c.owned)).partitions; !maps.Equal(got, c.want) {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+	}
+}
+
 func TestGoalWaitsUntilTheMemberHasJoined(t *testing.T) {
 	g, m := newTestGoal(), subscriber(nil)
-	m.Unjoined = errors.New("not joined")
+	m.NotJoined = errors.New("not joined")
 	if err := g.observe(snapshotWith(committed(10, "")), m); err != nil || g.isReached(m) {
 		t.Errorf("got %v and reached: %t, want the goal to wait", err, g.isReached(m))
 	}

@@ -24,26 +24,38 @@ const stepTimeout = 10 * time.Second
 
 // A query says what a snapshot has to contain.
 type query struct {
-	topics        map[string]bool
-	matchPatterns bool                          // also the topics that the patterns match
-	listBounds    bool                          // see logState.visible
-	resolveStarts bool                          // first; see Owned.Unresolved
-	epochs        map[kgox.TopicPartition]int32 // the last known leader epochs; see logState.earlier
+	topics        map[string]scope
+	matchPatterns bool // also the whole of each topic that the patterns match
+	listBounds    bool // see logState.visible
+
+	// partitions has the last known leader epoch of each, or -1; see logState.epochEnd.
+	partitions map[kgox.TopicPartition]int32
 }
 
+// A scope says which logs of a topic a query lists.
+type scope int
+
+const (
+	namedPartitions scope = iota // those of query.partitions
+	wholeTopic
+)
+
 func newQuery() query {
-	return query{topics: make(map[string]bool), epochs: make(map[kgox.TopicPartition]int32)}
+	return query{topics: make(map[string]scope), partitions: make(map[kgox.TopicPartition]int32)}
 }
 
 // add merges the query of another goal. If two epochs differ, the goal with the later one needs another snapshot.
 func (q *query) add(other query) {
-	maps.Copy(q.topics, other.topics)
 	q.matchPatterns = q.matchPatterns || other.matchPatterns
 	q.listBounds = q.listBounds || other.listBounds
-	q.resolveStarts = q.resolveStarts || other.resolveStarts
-	for tp, epoch := range other.epochs {
-		if present, ok := q.epochs[tp]; !ok || epoch < present {
-			q.epochs[tp] = epoch
+	for topic, scope := range other.topics {
+		q.topics[topic] = max(q.topics[topic], scope)
+	}
+	for tp, epoch := range other.partitions {
+		present, ok := q.partitions[tp]
+		isEarlier := 0 <= epoch && epoch < present
+		if !ok || present < 0 || isEarlier {
+			q.partitions[tp] = epoch
 		}
 	}
 }
@@ -58,7 +70,7 @@ type snapshot struct {
 	matches     []string // of the patterns, if the query has asked for them
 	metadataErr error
 
-	logs map[kgox.TopicPartition]logState // of each partition in topics
+	logs map[kgox.TopicPartition]logState // of the partitions of the query
 }
 
 type topicState struct {
@@ -71,7 +83,7 @@ type logState struct {
 	highWatermark int64
 	epoch         int32            // of the leader; -1 if it is unknown
 	visible       *kgox.Log        // the offsets at the member's isolation level, with query.listBounds
-	earlier       *kgo.EpochOffset // the end of the query's epoch, if that is over; the offset is -1 if it is unknown
+	epochEnd      *kgo.EpochOffset // the end of the query's epoch, if that has ended; the offset is -1 if it is unknown
 	err           error
 }
 
@@ -85,7 +97,7 @@ func takeSnapshot(ctx context.Context, cfg *Config, q query) (s snapshot) {
 		return s
 	}
 	s.addTopics(cfg, q, metadata)
-	leaders := s.groupByLeader(channel.LeadersIn(metadata))
+	leaders := s.groupByLeader(q, channel.LeadersIn(metadata))
 	s.addLogs(ctx, cfg.Channel, q, leaders)
 	return s
 }
@@ -114,7 +126,7 @@ func fetchMetadata(ctx context.Context, ch *channel.Channel, q query) (*kmsg.Met
 	return req.RequestWith(ctx, ch)
 }
 
-// addTopics keeps the topics of the query. One that the response omits is missing from the snapshot too.
+// addTopics adds the matches of the patterns to the query, and keeps the state of its topics.
 func (s *snapshot) addTopics(cfg *Config, q query, metadata *kmsg.MetadataResponse) {
 	if metadata.ClusterID != nil {
 		s.cluster = *metadata.ClusterID
@@ -122,13 +134,15 @@ func (s *snapshot) addTopics(cfg *Config, q query, metadata *kmsg.MetadataRespon
 	if q.matchPatterns {
 		s.matches = matchingTopics(cfg, metadata)
 	}
+	for _, name := range s.matches {
+		q.topics[name] = wholeTopic
+	}
 	s.topics = make(map[string]topicState)
 	for _, t := range metadata.Topics {
 		if t.Topic == nil {
 			continue
 		}
-		_, matches := slices.BinarySearch(s.matches, *t.Topic)
-		if matches || q.topics[*t.Topic] {
+		if _, isWanted := q.topics[*t.Topic]; isWanted {
 			s.topics[*t.Topic] = topicState{id: t.TopicID, partitions: int32(len(t.Partitions)), err: kerr.ErrorForCode(t.ErrorCode)}
 		}
 	}
@@ -161,13 +175,16 @@ func matcher(patterns []string) func(name string) bool {
 	}
 }
 
-// groupByLeader returns the partitions of each leader, and records an error for those without one.
-func (s *snapshot) groupByLeader(leaderOf map[kgox.TopicPartition]channel.Broker) map[channel.Broker][]kgox.TopicPartition {
+// groupByLeader returns the partitions of the query by their leader, and records an error for those without one.
+func (s *snapshot) groupByLeader(q query, leaderOf map[kgox.TopicPartition]channel.Broker) map[channel.Broker][]kgox.TopicPartition {
 	s.logs = make(map[kgox.TopicPartition]logState)
 	leaders := make(map[channel.Broker][]kgox.TopicPartition)
 	for name, t := range s.topics {
 		for number := range t.partitions {
 			tp := kgox.TP(name, number)
+			if _, isNamed := q.partitions[tp]; !isNamed && q.topics[name] != wholeTopic {
+				continue
+			}
 			if leader, ok := leaderOf[tp]; ok {
 				leaders[leader] = append(leaders[leader], tp)
 			} else {
@@ -186,7 +203,7 @@ func (s *snapshot) addLogs(ctx context.Context, ch *channel.Channel, q query, le
 	for leader, parts := range leaders {
 		all.Go(func() {
 			logs := listLogs(ctx, ch, leader, parts, q.listBounds)
-			addEpochEnds(ctx, ch, leader, logs, q.epochs)
+			addEpochEnds(ctx, ch, leader, logs, q.partitions)
 			mu.Lock()
 			defer mu.Unlock()
 			maps.Copy(s.logs, logs)
@@ -249,20 +266,22 @@ func listingError(listed map[kgox.TopicPartition]request.Listed, tp kgox.TopicPa
 	return nil
 }
 
-// addEpochEnds sets logState.earlier for the partitions that have had an election since their known epoch.
+// addEpochEnds sets logState.epochEnd for the partitions that have had an election since their known epoch.
 func addEpochEnds(ctx context.Context, ch *channel.Channel, leader channel.Broker, logs map[kgox.TopicPartition]logState, known map[kgox.TopicPartition]int32) {
-	over := make(map[kgox.TopicPartition]int32)
+	ended := make(map[kgox.TopicPartition]int32)
 	for tp, log := range logs {
-		if epoch, ok := known[tp]; ok && log.err == nil && epoch < log.epoch {
-			over[tp] = epoch
+		epoch, ok := known[tp]
+		hasEnded := ok && 0 <= epoch && epoch < log.epoch
+		if hasEnded && log.err == nil {
+			ended[tp] = epoch
 		}
 	}
-	if len(over) == 0 {
+	if len(ended) == 0 {
 		return
 	}
-	for tp, end := range request.EndsOfEpochs(ctx, ch, leader, over) {
+	for tp, end := range request.EndsOfEpochs(ctx, ch, leader, ended) {
 		log := logs[tp]
-		log.earlier = &kgo.EpochOffset{Epoch: over[tp], Offset: end}
+		log.epochEnd = &kgo.EpochOffset{Epoch: ended[tp], Offset: end}
 		logs[tp] = log
 	}
 }

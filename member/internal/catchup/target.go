@@ -7,6 +7,7 @@ import (
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/request"
 )
 
 var (
@@ -25,11 +26,19 @@ type target struct {
 	log    kgox.Log // at the call
 	epoch  int32    // the latest leader epoch in which the log still reached its end
 
-	pending error // why the latest snapshot does not show the end as committed; nil if it does
+	pastEnd request.Commit // the last commit that was past the log's end; it stays invalid when the log grows
+	pending error          // why the latest snapshot does not show the end as committed; nil if it does
 }
 
 // hasRecords reports whether the partition is known to have had records at the call.
 func (t *target) hasRecords() bool { return t.listed && t.log.Start < t.log.End }
+
+// hasWork reports whether the member knows of records before the end that it has yet to handle. If its log was
+// truncated, the high watermark is lower than the end.
+func (t *target) hasWork(own Owned) bool {
+	isBehind := own.Position < 0 || own.Position < min(t.log.End, own.HighWatermark)
+	return t.hasRecords() && isBehind && !own.MayBeDeleted
+}
 
 // lags reports whether the member, which owns the partition, is known not to have committed the end.
 func (t *target) lags(own Owned) bool {
@@ -47,6 +56,10 @@ func (t *target) observe(s snapshot, topicID [16]byte) (lost error) {
 		t.pending = nil
 		return nil
 	}
+	if _, isIncluded := s.logs[t.id]; !isIncluded {
+		t.pending = cmp.Or(t.pending, errNotSeenYet)
+		return nil
+	}
 
 	t.pending = t.verifyLog(s)
 	if errors.Is(t.pending, errTruncated) {
@@ -60,12 +73,12 @@ func (t *target) observe(s snapshot, topicID [16]byte) (lost error) {
 
 // verifyLog returns nil if the snapshot shows that the log still has the listed offsets, apart from expired ones.
 func (t *target) verifyLog(s snapshot) error {
-	now, ok := s.logs[t.id]
+	now := s.logs[t.id]
 	hasEpochs := now.epoch >= 0 && t.epoch >= 0
 	switch {
 	case now.err != nil:
 		return fmt.Errorf("cannot list its offsets: %w", now.err)
-	case !ok || !t.listed:
+	case !t.listed:
 		return errNotSeenYet
 	case hasEpochs && now.epoch < t.epoch:
 		return errOldLeader
@@ -73,10 +86,10 @@ func (t *target) verifyLog(s snapshot) error {
 		return fmt.Errorf("%w, from offset %d to %d", errTruncated, t.log.End, now.highWatermark)
 	case !hasEpochs || now.epoch == t.epoch:
 		return nil
-	case now.earlier == nil || now.earlier.Epoch != t.epoch:
+	case now.epochEnd == nil || now.epochEnd.Epoch != t.epoch:
 		return errNewLeader
-	case 0 <= now.earlier.Offset && now.earlier.Offset < t.log.End: // the log has grown again since
-		return fmt.Errorf("%w, from offset %d to %d", errTruncated, t.log.End, now.earlier.Offset)
+	case 0 <= now.epochEnd.Offset && now.epochEnd.Offset < t.log.End: // the log has grown again since
+		return fmt.Errorf("%w, from offset %d to %d", errTruncated, t.log.End, now.epochEnd.Offset)
 	}
 	t.epoch = now.epoch
 	return nil
@@ -92,8 +105,9 @@ func (t *target) verifyCommit(s snapshot, topicID [16]byte) error {
 	switch highWatermark := s.logs[t.id].highWatermark; {
 	case !ok || commit.Offset < 0:
 		return errUncommitted
-	case commit.Offset > highWatermark:
-		return fmt.Errorf("the committed offset %d is past the log's end at %d", commit.Offset, highWatermark)
+	case commit.Offset > highWatermark || commit == t.pastEnd:
+		t.pastEnd = commit
+		return fmt.Errorf("the committed offset %d is past the log's end at %d", commit.Offset, t.log.End)
 	case topicID != [16]byte{} && commit.Metadata.Contradicts(place):
 		return fmt.Errorf("the committed offset %d belongs to a deleted topic of the same name", commit.Offset)
 	case commit.Offset < t.log.End:

@@ -21,9 +21,9 @@ const (
 
 // A Member is a member's state at one moment.
 type Member struct {
-	Unjoined error    // why the member has no assignment; nil if it has one, even an empty one
-	Topics   []string // its subscription; not used with patterns
-	Owned    map[kgox.TopicPartition]Owned
+	NotJoined error    // why the member has no assignment; nil if it has one, even an empty one
+	Topics    []string // its subscription; not used with patterns
+	Owned     map[kgox.TopicPartition]Owned
 }
 
 // Owned is the state of a partition that the member owns. Unknown offsets are -1.
@@ -31,7 +31,7 @@ type Owned struct {
 	Position      int64 // unknown while a handler's Start may still change it
 	Committed     int64
 	HighWatermark int64
-	Unresolved    bool  // it needs Config.ResolveStarts to get a position
+	MayBeDeleted  bool  // its leader does not return its end, or its topic has another ID
 	Stopped       error // why the member no longer consumes it, or nil
 }
 
@@ -44,8 +44,6 @@ type Config struct {
 	IsAuxiliary func(topic string) bool
 	// Member returns the member's state, without sending a request.
 	Member func() Member
-	// ResolveStarts repeats the requests for the start offsets that the brokers did not report at the assignment.
-	ResolveStarts func(context.Context)
 	// Obstacle returns why an owned partition makes no progress, or nil.
 	Obstacle func(kgox.TopicPartition) error
 }
@@ -55,14 +53,14 @@ type Watcher struct {
 	cfg    Config
 	wanted chan struct{} // capacity 1: next is set
 
-	mu        sync.Mutex
-	next      *order          // nil unless a call waits for a snapshot that has not begun
-	period    context.Context // canceled to end the calls that began in it
-	endPeriod context.CancelCauseFunc
+	mu          sync.Mutex
+	next        *pendingSnapshot // nil unless a call waits for a snapshot that has not begun
+	calls       context.Context  // of the current calls; Interrupt replaces it
+	cancelCalls context.CancelCauseFunc
 }
 
-// An order is a snapshot that one or more calls wait for.
-type order struct {
+// A pendingSnapshot is one that calls wait for.
+type pendingSnapshot struct {
 	query  query
 	result snapshot // set before done is closed
 	done   chan struct{}
@@ -71,7 +69,7 @@ type order struct {
 // New returns a watcher. Calls of Wait make progress only during Run.
 func New(cfg Config) *Watcher {
 	w := &Watcher{cfg: cfg, wanted: make(chan struct{}, 1)}
-	w.period, w.endPeriod = context.WithCancelCause(context.Background())
+	w.calls, w.cancelCalls = context.WithCancelCause(context.Background())
 	return w
 }
 
@@ -84,27 +82,24 @@ func (w *Watcher) Run(ctx context.Context) {
 			return
 		}
 		w.mu.Lock()
-		o := w.next
+		pending := w.next
 		w.next = nil
 		w.mu.Unlock()
 
-		if o.query.resolveStarts {
-			w.cfg.ResolveStarts(ctx)
-		}
-		o.result = takeSnapshot(ctx, &w.cfg, o.query)
-		close(o.done)
+		pending.result = takeSnapshot(ctx, &w.cfg, pending.query)
+		close(pending.done)
 		if !xtime.Sleep(ctx, snapshotInterval) {
 			return
 		}
 	}
 }
 
-// order adds q to the next snapshot.
-func (w *Watcher) order(q query) *order {
+// schedule adds q to the next snapshot.
+func (w *Watcher) schedule(q query) *pendingSnapshot {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.next == nil {
-		w.next = &order{query: newQuery(), done: make(chan struct{})}
+		w.next = &pendingSnapshot{query: newQuery(), done: make(chan struct{})}
 		xsync.Signal(w.wanted)
 	}
 	w.next.query.add(q)
@@ -115,9 +110,9 @@ func (w *Watcher) order(q query) *order {
 func (w *Watcher) Interrupt(cause error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.period.Err() == nil {
-		w.endPeriod(cause)
-		w.period, w.endPeriod = context.WithCancelCause(context.Background())
+	if w.calls.Err() == nil {
+		w.cancelCalls(cause)
+		w.calls, w.cancelCalls = context.WithCancelCause(context.Background())
 	}
 }
 
@@ -125,7 +120,7 @@ func (w *Watcher) Interrupt(cause error) {
 func (w *Watcher) Close(cause error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.endPeriod(cause)
+	w.cancelCalls(cause)
 }
 
 // Wait implements member.Member.WaitCaughtUp.
@@ -138,43 +133,43 @@ func (w *Watcher) Wait(ctx context.Context) error {
 
 func (w *Watcher) await(ctx context.Context) error {
 	w.mu.Lock()
-	period := w.period
+	calls := w.calls
 	w.mu.Unlock()
 	ticker := time.NewTicker(checkInterval)
 	defer ticker.Stop()
 
 	g := newGoal(&w.cfg, w.cfg.Member())
-	var ordered *order
-	for ctx.Err() == nil && period.Err() == nil {
+	var pending *pendingSnapshot
+	for ctx.Err() == nil && calls.Err() == nil {
 		m := w.cfg.Member()
 		if err := g.checkStopped(m); err != nil {
 			return err
 		}
-		if ordered == nil && g.needsSnapshot(m) {
-			ordered = w.order(g.query(m))
+		if pending == nil && g.needsSnapshot(m) {
+			pending = w.schedule(g.query(m))
 		}
 		var taken <-chan struct{}
-		if ordered != nil {
-			taken = ordered.done
+		if pending != nil {
+			taken = pending.done
 		}
 
 		select {
 		case <-taken:
 			m = w.cfg.Member() // a rewind during the snapshot must count
-			if err := g.observe(ordered.result, m); err != nil {
+			if err := g.observe(pending.result, m); err != nil {
 				return err
 			}
 			if g.isReached(m) {
 				return nil
 			}
-			ordered = nil
+			pending = nil
 		case <-ticker.C:
 		case <-ctx.Done():
-		case <-period.Done():
+		case <-calls.Done():
 		}
 	}
 	if err := ctx.Err(); err != nil { // first, because the same context often closes the member too
 		return g.explain(err, w.cfg.Member())
 	}
-	return context.Cause(period)
+	return context.Cause(calls)
 }

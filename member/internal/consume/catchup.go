@@ -3,7 +3,6 @@ package consume
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/blocked"
@@ -29,41 +28,33 @@ func (co *Consumer) Positions() map[kgox.TopicPartition]catchup.Owned {
 	parts := co.list()
 	all := make(map[topicPartition]catchup.Owned, len(parts))
 	for _, p := range parts {
-		all[p.id] = p.standing()
+		all[p.id] = p.forCatchUp(co.cfg.Channel.CachedTopicID(p.id.Topic))
 	}
 	return all
 }
 
-func (p *partition) standing() catchup.Owned {
+// forCatchUp returns the partition's state, given the latest known ID of its topic.
+func (p *partition) forCatchUp(latestID [16]byte) catchup.Owned {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	owned := catchup.Owned{Position: -1, Committed: p.offsets.committed.Offset, HighWatermark: p.fetch.End(), Stopped: p.gate.err()}
-	// Before the first run, it is not known whether the partition gets a handler of its own.
-	mayBeRewound := !p.hadRun || (p.hasOwnHandler && !p.binding.started)
-	if p.watched.stage == blocked.Started && !mayBeRewound {
+	isReplaced := p.offsets.topicID != [16]byte{} && p.offsets.topicID != latestID
+	owned := catchup.Owned{
+		Position:      -1,
+		Committed:     p.offsets.committed.Offset,
+		HighWatermark: p.fetch.End(),
+		MayBeDeleted:  p.watched.IsUnavailable() || isReplaced,
+		Stopped:       p.gate.stopped,
+	}
+	// Start may select any offset, even after a gap. Before the first run, it is not known whether there is a Start.
+	awaitsStart := !p.hadRun || (p.hasOwnHandler && !p.binding.started)
+	if awaitsStart {
+		return owned
+	}
+	owned.Stopped = p.gate.err()
+	if p.watched.stage == blocked.Started {
 		owned.Position = p.handledUpToLocked()
-		owned.Unresolved = p.mayResolveLateLocked()
 	}
 	return owned
-}
-
-// mayResolveLateLocked reports whether the partition's start is unknown, and may be followed by no record that would
-// reveal it. A partition with its own handler resolves its start by itself.
-func (p *partition) mayResolveLateLocked() bool {
-	q := p.offsets.unresolved
-	if q == nil || p.hasOwnHandler || p.phase != open {
-		return false
-	}
-	start := kgox.PartsOf(q.offset)
-	return start.Lookback == "" && (start.ByTime || start.At == kgox.AtEnd)
-}
-
-// ResolveStarts implements catchup.Config.ResolveStarts. It does not move kgo, so it skips no record.
-func (co *Consumer) ResolveStarts(ctx context.Context) {
-	parts := slices.DeleteFunc(co.list(), func(p *partition) bool { return !p.standing().Unresolved })
-	if co.starts.resolveLate(ctx, parts, false) {
-		co.cfg.Commits.Notify()
-	}
 }
 
 // Obstacle implements catchup.Config.Obstacle.

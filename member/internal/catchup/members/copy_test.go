@@ -22,12 +22,13 @@ var errBadRecord = errors.New("bad record")
 // A process is one copy of the job.
 type process struct {
 	*member.Member
-	w       *world
-	link    *greynet.Link
-	stopRun context.CancelFunc
-	running sync.WaitGroup
-	crashed atomic.Bool
-	terms   atomic.Int32 // as the leader
+	w          *world
+	link       *greynet.Link
+	stopRun    context.CancelCauseFunc
+	running    sync.WaitGroup
+	crashed    atomic.Bool
+	delayJoins atomic.Bool
+	terms      atomic.Int32 // as the leader
 
 	onHandle atomic.Pointer[func(context.Context)] // called with the handler's context
 
@@ -44,7 +45,7 @@ type snapshotRequest struct {
 
 // newProcess creates a member, which does not run yet.
 func (w *world) newProcess(configure func(*member.Config)) *process {
-	p := &process{w: w, link: w.cluster.NewLink(w.t), stopRun: func() {}}
+	p := &process{w: w, link: w.cluster.NewLink(w.t), stopRun: func(error) {}}
 	p.link.SetLatency(w.job.Latency, w.job.Latency)
 	cfg := w.config()
 	cfg.Client = append(cfg.Client, kgo.Dialer(p.link.Dial))
@@ -69,7 +70,7 @@ func (w *world) config() member.Config {
 	cfg.Logger = slog.New(slog.DiscardHandler)
 	if w.job.Patterns {
 		cfg.Topics = []string{"^orders"}
-		cfg.Client = append(cfg.Client, kgo.ConsumeRegex(), kgo.ConsumeExcludeTopics("excluded$"))
+		cfg.Client = append(cfg.Client, kgo.ConsumeRegex())
 	}
 	if w.job.ReadCommitted {
 		cfg.Client = append(cfg.Client, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
@@ -79,6 +80,9 @@ func (w *world) config() member.Config {
 	}
 	if w.job.KIP848 {
 		cfg.GroupProtocol = member.ConsumerProtocol
+	}
+	if w.job.Eager {
+		cfg.Protocols = []member.Protocol{{Assignor: assign.Range()}}
 	}
 	switch w.job.Handler {
 	case byKey:
@@ -119,7 +123,7 @@ func withholding(withhold *atomic.Bool) assign.Assignor {
 // run starts the job's handler.
 func (p *process) run() {
 	var ctx context.Context
-	ctx, p.stopRun = context.WithCancel(context.Background())
+	ctx, p.stopRun = context.WithCancelCause(context.Background())
 	p.running.Go(func() {
 		switch p.w.job.Handler {
 		case stateful:
@@ -199,16 +203,19 @@ func (partitionHandler) Close(context.Context, error) error { return nil }
 func (p *process) crash() {
 	p.crashed.Store(true)
 	p.link.Close()
-	p.stopRun()
+	p.stopRun(nil)
 }
 
 func (p *process) exit() {
 	_ = p.Close(context.Background()) // some events make the last commit fail
-	p.stopRun()
+	p.stopRun(nil)
 	p.running.Wait()
 }
 
 func (p *process) noteRequest(c *greynet.Conn, key kmsg.Key) {
+	if key == kmsg.JoinGroup && p.delayJoins.Load() {
+		time.Sleep(3 * time.Second)
+	}
 	if key != kmsg.OffsetFetch {
 		return
 	}

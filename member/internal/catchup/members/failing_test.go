@@ -30,6 +30,8 @@ type ending struct {
 	within time.Duration // of cause
 }
 
+var errSignal = errors.New("a signal")
+
 const atOnce = 500 * time.Millisecond
 
 func fail(p *process, _ context.CancelFunc) {
@@ -49,8 +51,13 @@ func withLatency(j *job) { j.Latency = 20 * time.Millisecond }
 
 func deleteTopic(p *process, _ context.CancelFunc) {
 	p.w.must(p.w.cluster.DeleteTopic(topic))
-	p.ResumeAll()
+	if p.w.r.IntN(2) == 0 {
+		p.ResumeAll()
+	}
 }
+
+// withFullQueues keeps the member from noticing a deletion in a fetch.
+func withFullQueues(cfg *member.Config) { cfg.BufferBytes = 1 << 10 }
 
 var endings = []ending{
 	{
@@ -70,8 +77,12 @@ var endings = []ending{
 		cause: func(p *process, _ context.CancelFunc) { p.running.Go(p.Client().Close) },
 	},
 	{
-		name: "Run is canceled", is: context.Canceled, within: atOnce,
-		cause: func(p *process, _ context.CancelFunc) { p.stopRun() },
+		name: "Run rejects its handler", text: "Run has returned: .*nil", within: atOnce,
+		cause: func(p *process, _ context.CancelFunc) { _ = p.Run(context.Background(), nil) },
+	},
+	{
+		name: "Run is canceled", is: errSignal, within: atOnce,
+		cause: func(p *process, _ context.CancelFunc) { p.stopRun(errSignal) },
 	},
 	{
 		name: "the handler stops the member", is: errBadRecord, within: time.Second, adapt: failingHandlers, cause: fail,
@@ -82,6 +93,7 @@ var endings = []ending{
 		configure: func(cfg *member.Config) { cfg.OnFailure = decide(member.StopPartition) },
 	},
 	{name: "the topic is deleted", text: `"orders" was deleted`, within: 2 * time.Minute, adapt: withLatency, cause: deleteTopic},
+	{name: "the topic of full queues is deleted", text: `"orders" was deleted`, within: 2 * time.Minute, adapt: withLatency, configure: withFullQueues, cause: deleteTopic},
 	{
 		name: "the topic is recreated", text: `"orders" was deleted`, within: 2 * time.Minute, adapt: withLatency,
 		cause: func(p *process, _ context.CancelFunc) {
@@ -118,20 +130,22 @@ func (w *world) truncate() {
 	w.must(w.cluster.MoveTopicPartition(topic, 0, (w.cluster.LeaderFor(topic, 0)+1)%3))
 }
 
+// Each seed has one job for each ending.
 func TestCaughtUpFailsInRandomJobs(t *testing.T) {
-	for r := range randomtest.Cases(t, randomtest.Size(20, 100)) {
-		e := pick(r, endings...)
-		j := drawJob(r, event{name: e.name, adapt: func(j *job) {
-			plainly(j)
-			j.Copies = 1
-			if e.adapt != nil {
-				e.adapt(j)
-			}
-		}})
-		kafkatest.InVirtualTime(t, func(t *testing.T) {
-			defer logIfFailed(t, j)
-			failJob(newWorld(t, r, j), e)
-		})
+	for r := range randomtest.Cases(t, randomtest.Size(2, 10)) {
+		for _, e := range endings {
+			j := drawJob(r, event{name: e.name, adapt: func(j *job) {
+				plainly(j)
+				j.Copies = 1
+				if e.adapt != nil {
+					e.adapt(j)
+				}
+			}})
+			kafkatest.InVirtualTime(t, func(t *testing.T) {
+				defer logIfFailed(t, j)
+				failJob(newWorld(t, r, j), e)
+			})
+		}
 	}
 }
 
@@ -235,7 +249,7 @@ func TestCaughtUpMayBeCalledAgainUntilTheMemberCloses(t *testing.T) {
 			p.run()
 			w.must(waitFor(p, time.Minute))
 			w.must(w.waiting())
-			p.stopRun()
+			p.stopRun(nil)
 			p.running.Wait()
 			w.must(waitFor(p, time.Minute))
 		}

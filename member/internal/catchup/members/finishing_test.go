@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
@@ -28,6 +29,7 @@ type event struct {
 	configure func(*member.Config)
 	begin     func(*process)           // before the process runs
 	end       func(*world, []*process) // after obstacleTime
+	hidesEnds bool                     // some ends cannot be listed until then
 	runsLate  bool                     // Run is called only after obstacleTime
 }
 
@@ -43,15 +45,13 @@ func obstacles() []event {
 	return []event{
 		{name: "nothing"},
 		{name: "nothing"},
-		{name: "nothing"},
-		{name: "nothing"},
 		{name: "Run is called late", runsLate: true, end: func(_ *world, all []*process) {
 			for _, p := range all {
 				p.run()
 			}
 		}},
 		{
-			name: "a named topic is missing", adapt: named,
+			name: "a named topic is missing", adapt: named, hidesEnds: true,
 			prepare: func(w *world) {
 				w.fill()
 				w.topics = append(w.topics, otherTopic)
@@ -59,7 +59,7 @@ func obstacles() []event {
 			end: func(w *world, _ []*process) { w.fillOther() },
 		},
 		{
-			name: "a named topic is denied", adapt: named, end: removeFault,
+			name: "a named topic is denied", adapt: named, hidesEnds: true, end: removeFault,
 			prepare: func(w *world) {
 				w.fill()
 				w.fillOther()
@@ -68,7 +68,7 @@ func obstacles() []event {
 			},
 		},
 		{
-			name: "a topic is removed from the subscription", adapt: named,
+			name: "a topic is removed from the subscription", adapt: named, hidesEnds: true,
 			prepare: func(w *world) {
 				w.fill()
 				w.topics = append(w.topics, otherTopic)
@@ -80,12 +80,13 @@ func obstacles() []event {
 			},
 		},
 		{
-			name: "no pattern matches",
+			name: "no pattern matches", hidesEnds: true,
 			adapt: func(j *job) {
 				plainly(j)
 				j.Patterns = true
 				j.Handler = each
 			},
+			configure: func(cfg *member.Config) { cfg.Client = append(cfg.Client, kgo.ConsumeExcludeTopics("excluded$")) },
 			prepare: func(w *world) {
 				w.must(w.cluster.CreateTopic("orders.excluded", 1, nil))
 				w.write(w.client, kgox.TP("orders.excluded", 0), "excluded", 1)
@@ -98,7 +99,7 @@ func obstacles() []event {
 			},
 		},
 		{
-			name: "a partition is leaderless", end: removeFault,
+			name: "a partition is leaderless", adapt: withRecords, end: removeFault, hidesEnds: true,
 			prepare: func(w *world) {
 				w.fill()
 				fault = w.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets, kmsg.Fetch}, Topic: topic, Partitions: []int32{0}, Err: kerr.LeaderNotAvailable, Count: -1})
@@ -135,29 +136,58 @@ func obstacles() []event {
 			},
 		},
 		{
-			name:  "the brokers are unreachable",
-			adapt: func(j *job) { j.Live = false },
+			name:      "the brokers are unreachable",
+			hidesEnds: true,
+			adapt: func(j *job) {
+				withRecords(j)
+				j.Live = false
+			},
 			prepare: func(w *world) {
 				w.fill()
 				w.cluster.Refuse()
 			},
 			end: func(w *world, _ []*process) { w.cluster.Recover() },
 		},
+		{name: "Start rewinds", adapt: oneStatefulCopy, prepare: rewindToStart},
 		{
-			name: "Start rewinds",
+			name: "Start rewinds, and an eager rebalance interrupts it", prepare: rewindToStart,
 			adapt: func(j *job) {
-				plainly(j)
-				j.Handler = stateful
-				j.Copies = 1 // a copy cannot see the rewinds of another
+				oneStatefulCopy(j)
+				j.KIP848 = false
+				j.Eager = true
 			},
+			begin: func(p *process) {
+				time.AfterFunc(2*time.Second, func() {
+					p.delayJoins.Store(true)
+					p.Replan("test")
+				})
+			},
+		},
+		{
+			name: "Start replaces a commit that is out of range", adapt: oneStatefulCopy,
+			configure: func(cfg *member.Config) { cfg.OnOutOfRange = member.OutOfRangeStop },
 			prepare: func(w *world) {
 				w.rewinds = true
-				fillAndCommit(w)
+				w.job.Log = commitPastEnd
+				w.fill()
 			},
 		},
 	}
 }
 
+// oneStatefulCopy has one copy, because it could not see the rewinds of another.
+func oneStatefulCopy(j *job) {
+	plainly(j)
+	j.Handler = stateful
+	j.Copies = 1
+}
+
+func rewindToStart(w *world) {
+	w.rewinds = true
+	fillAndCommit(w)
+}
+
+// withRecords avoids a start at the end, which a member may fail to resolve in an outage; see the godoc.
 func withRecords(j *job) {
 	if j.Log == startAtEnd {
 		j.Log = plainLog
@@ -172,14 +202,16 @@ func fillAndCommit(w *world) {
 	}
 }
 
+// Each seed has one job for each event.
 func TestCaughtUpInRandomJobs(t *testing.T) {
-	for r := range randomtest.Cases(t, randomtest.Size(40, 200)) {
-		e := pick(r, obstacles()...)
-		j := drawJob(r, e)
-		kafkatest.InVirtualTime(t, func(t *testing.T) {
-			defer logIfFailed(t, j)
-			finishJob(newWorld(t, r, j), e)
-		})
+	for r := range randomtest.Cases(t, randomtest.Size(2, 12)) {
+		for _, e := range obstacles() {
+			j := drawJob(r, e)
+			kafkatest.InVirtualTime(t, func(t *testing.T) {
+				defer logIfFailed(t, j)
+				finishJob(newWorld(t, r, j), e)
+			})
+		}
 	}
 }
 
@@ -231,7 +263,7 @@ func finishJob(w *world, e event) {
 		obstructed.Store(false)
 		e.end(w, survivors)
 	}
-	if hidesEnds(e) {
+	if e.hidesEnds {
 		whileListing += int((obstacleTime + 3*w.job.StartGap).Seconds())
 	}
 	copies.Wait()
@@ -239,9 +271,6 @@ func finishJob(w *world, e event) {
 		p.checkRequests(whileListing)
 	}
 }
-
-// hidesEnds reports whether some ends cannot be listed during an obstacle.
-func hidesEnds(e event) bool { return e.end != nil && e.prepare != nil && e.configure == nil }
 
 // finish makes the job's concurrent calls, and then exits.
 func (p *process) finish(ctx context.Context, obstructed *atomic.Bool) {

@@ -59,6 +59,7 @@ type job struct {
 	Live          bool // traffic continues, faster than the slowest handler
 	ReadCommitted bool
 	KIP848        bool
+	Eager         bool // with the classic protocol
 	Patterns      bool
 	Crash         bool // of the first copy
 }
@@ -72,16 +73,18 @@ func drawJob(r *rand.Rand, e event) job {
 		PerRecord: pick(r, 0, 5*time.Millisecond, 100*time.Millisecond),
 		Latency:   pick(r, 0, 20*time.Millisecond),
 		StartGap:  pick(r, 0, 300*time.Millisecond, 3*time.Second),
-		Live:      r.IntN(3) == 0, ReadCommitted: r.IntN(2) == 0, KIP848: r.IntN(3) == 0, Patterns: r.IntN(4) == 0, Crash: r.IntN(3) == 0,
+		Live:      r.IntN(3) == 0, ReadCommitted: r.IntN(2) == 0, KIP848: r.IntN(3) == 0,
+		Eager: r.IntN(4) == 0, Patterns: r.IntN(4) == 0, Crash: r.IntN(3) == 0,
 	}
 	if e.adapt != nil {
 		e.adapt(&j)
 	}
 	j.Crash = j.Crash && j.Copies > 1
 	j.ReadCommitted = j.ReadCommitted || j.Handler == transacted
+	j.Eager = j.Eager && !j.KIP848
 	j.Patterns = j.Patterns && j.Handler != retryTopics
 	if j.Log == commitPastEnd {
-		j.Live = false // the log could grow past the commit, which no client can notice
+		j.Live = false // the log could grow past the commit before any copy has seen both
 	}
 	return j
 }

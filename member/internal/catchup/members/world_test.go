@@ -27,7 +27,7 @@ type world struct {
 	client  *kgo.Client
 	topics  []string // of the subscription
 
-	rewinds bool // Start returns offset 0
+	rewinds bool // Start is slow, and returns offset 0
 	failing bool // the handler fails on each record, and the partition or member stops
 
 	mu       sync.Mutex
