@@ -21,6 +21,9 @@ var (
 // become ready after loading a cache. Call it on another goroutine than Run,
 // and give ctx a deadline; see the example.
 //
+// For a cache, give each process a new group ID at each start. Commits outlast
+// the cache, so with an earlier ID the call returns while the cache is empty.
+//
 // It only observes: the member keeps running, and may handle later records too.
 // It may be called before Run, repeatedly and concurrently.
 //
@@ -36,11 +39,13 @@ var (
 // from a deleted topic of the same name.
 //
 // A record is finished if it was handled, skipped, dead-lettered or moved to a
-// retry topic, or if retention has deleted it; see [Config.OnOutOfRange].
+// retry topic. So is one that a forward Seek has passed, or that retention has
+// deleted; see [Config.OnOutOfRange].
 // With kgo.ReadCommitted, a partition ends before its first open transaction.
 //
 // It keeps waiting while a named topic is missing or denied, no pattern matches,
 // a partition is leaderless, paused or unassigned, or brokers are unreachable.
+// The partitions of a crashed copy wait for its session timeout.
 //
 // # Errors
 //
@@ -52,7 +57,8 @@ var (
 //   - The member has stopped a partition that lags. The error wraps
 //     [PartitionStatus.Stopped].
 //   - A topic is deleted or recreated during the wait, or loses the end of its
-//     log, as in an unclean leader election.
+//     log, as in an unclean leader election. The call may notice that only after
+//     the member has worked through its own partitions.
 //   - ctx is that of one of the member's handlers, which would wait for itself.
 //
 // # Limits
@@ -61,7 +67,6 @@ var (
 //     retries may still be pending.
 //   - It cannot see topics that ACLs hide from a pattern.
 //   - It cannot see a rewind in a partition that this member does not own yet.
-//     A cache should therefore use a new group ID at each start.
 //   - It waits for an open transaction if aborted or compacted records directly
 //     precede it, because the member commits past those only with the next record.
 //   - A partition without a valid commit can also need another record. That happens

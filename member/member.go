@@ -112,7 +112,9 @@ type Member struct {
 // the member then redelivers the input after [Config.Backoff], which does not
 // count toward [Config.Attempts]. It does so only once: if the context has
 // expired again, the two rules above apply. If the member itself has canceled
-// the call, it always redelivers the input.
+// the call, it always redelivers the input that [Progress] has not marked. For a
+// record with its own Context, all this also applies if the argument of Produce
+// expires while kgo still looks for the topic.
 //
 // To produce records that are not a handler's output, use a context from
 // [Untracked], or the context of Lead. Close flushes all records.

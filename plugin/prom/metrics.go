@@ -56,8 +56,8 @@
 //	                                                "handled", "skipped" or "dead-lettered"
 //	groupkit_handler_retries_total       counter    by "topic": records passed to the handler again
 //	groupkit_missed_records_total        counter    records deleted before the group handled them, skipped by the
-//	                                                reset after that, or missing between the log end and the
-//	                                                group's offset
+//	                                                reset after that (see member.EventOutOfRange), or missing
+//	                                                between the log end and the group's offset
 //	groupkit_events_total                counter    by "kind": all events
 //
 // The demand and capacity gauges need member.Config.AutoBalance, and are absent

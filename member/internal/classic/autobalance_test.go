@@ -28,7 +28,7 @@ var (
 )
 
 // serveTraffic adds a member "other" that owns partitions 2 and 3, and serves offsets that grow at the given
-// rates. The commits of the measuring members have load notes.
+// rates. The commits of the measuring members have load entries.
 func (p *process) serveTraffic(rates traffic, measuring ...string) {
 	began := time.Now()
 	end := func(partition int32) int64 { return int64(rates[partition] * time.Since(began).Seconds()) }

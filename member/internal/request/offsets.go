@@ -47,8 +47,12 @@ func Commits(ctx context.Context, ch *channel.Channel, parts []kgox.TopicPartiti
 
 	var commits []Commit
 	add := func(topic string, partition int32, offset int64, epoch int32, metadata *string, code int16) {
-		at := kgo.EpochOffset{Epoch: epoch, Offset: offset}
-		commits = append(commits, Commit{kgox.TP(topic, partition), at, memberbytes.OffsetMetadataOf(metadata), kerr.ErrorForCode(code)})
+		commits = append(commits, Commit{
+			TopicPartition: kgox.TP(topic, partition),
+			EpochOffset:    kgo.EpochOffset{Epoch: epoch, Offset: offset},
+			Metadata:       memberbytes.OffsetMetadataOf(metadata),
+			Err:            kerr.ErrorForCode(code),
+		})
 	}
 	for _, g := range resp.Groups {
 		for _, t := range g.Topics {
