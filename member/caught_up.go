@@ -69,9 +69,9 @@ var (
 //   - It cannot see a rewind in a partition that this member does not own yet.
 //   - It waits for an open transaction if aborted or compacted records directly
 //     precede it, because the member commits past those only with the next record.
-//   - A partition without a valid commit can also need another record. That happens
-//     if it starts after its last record, and the member could not resolve that offset:
-//     with kgo.LookbackOffset, or if its leader was unavailable at the assignment.
+//   - A partition that has no valid commit and starts after its last record can also
+//     need another record. That happens with kgo.LookbackOffset, or if its leader
+//     was unavailable shortly before the assignment.
 //
 // # Requests
 //

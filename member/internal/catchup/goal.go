@@ -235,7 +235,8 @@ func (g *goal) explain(cause error, m Member) error {
 	}
 	for _, topic := range g.subscribed(m) {
 		for _, t := range topic.targets {
-			if t.pending != nil && topic.unseen == nil && !explained[t] {
+			isKnownToLag := t.pending != nil && t.pending != errNotChecked
+			if isKnownToLag && topic.unseen == nil && !explained[t] {
 				reasons = append(reasons, t.name()+": "+t.pending.Error())
 			}
 		}

@@ -183,7 +183,11 @@ func TestGoalWaitsUntilTheMemberHasJoined(t *testing.T) {
 
 func TestGoalNamesAFewPartitions(t *testing.T) {
 	g, m := newTestGoal(), subscriber(nil)
-	if err := g.observe(snapshotWith(withTopic(topicState{partitions: 1000})), m); err != nil {
+	s := snapshotWith(withTopic(topicState{partitions: 1000}))
+	for number := range int32(1000) {
+		s.logs[kgox.TP("t", number)] = s.logs[first]
+	}
+	if err := g.observe(s, m); err != nil {
 		t.Fatal(err)
 	}
 	if got := g.explain(context.Canceled, m).Error(); !strings.HasSuffix(got, "; and 990 more") {

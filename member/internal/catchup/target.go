@@ -13,6 +13,7 @@ import (
 var (
 	errTruncated   = errors.New("the log was truncated during the wait")
 	errNotSeenYet  = errors.New("no broker has responded yet")
+	errNotChecked  = errors.New("the latest snapshot does not include the partition")
 	errNewLeader   = errors.New("its new leader has not confirmed that the log is intact")
 	errOldLeader   = errors.New("only a former leader has responded")
 	errUncommitted = errors.New("the group has no committed offset")
@@ -57,7 +58,7 @@ func (t *target) observe(s snapshot, topicID [16]byte) (lost error) {
 		return nil
 	}
 	if _, isIncluded := s.logs[t.id]; !isIncluded {
-		t.pending = cmp.Or(t.pending, errNotSeenYet)
+		t.pending = cmp.Or(t.pending, errNotChecked)
 		return nil
 	}
 
