@@ -109,25 +109,10 @@ var endings = []ending{
 	{
 		name: "the log is truncated", text: `orders\[0\]: the log was truncated`, within: 2 * time.Minute,
 		cause: func(p *process, _ context.CancelFunc) {
-			p.w.truncate()
+			p.w.moveLeaders(7) // and the log has grown again
 			p.ResumeAll()
 		},
 	},
-}
-
-// truncate makes partition 0 report the end of a log that was truncated and has grown again. kfake cannot lose records.
-func (w *world) truncate() {
-	w.cluster.ControlKey(kmsg.OffsetForLeaderEpoch.Int16(), func(raw kmsg.Request) (kmsg.Response, error, bool) {
-		req := raw.(*kmsg.OffsetForLeaderEpochRequest)
-		if req.Topics[0].Partitions[0].CurrentLeaderEpoch >= 0 { // kgo's own check
-			return nil, nil, false
-		}
-		w.cluster.KeepControl()
-		resp := req.ResponseKind().(*kmsg.OffsetForLeaderEpochResponse)
-		resp.Topics = []kmsg.OffsetForLeaderEpochResponseTopic{{Topic: topic, Partitions: []kmsg.OffsetForLeaderEpochResponseTopicPartition{{EndOffset: 7}}}}
-		return resp, nil, true
-	})
-	w.must(w.cluster.MoveTopicPartition(topic, 0, (w.cluster.LeaderFor(topic, 0)+1)%3))
 }
 
 // Each seed has one job for each ending.

@@ -2,6 +2,7 @@ package members
 
 import (
 	"context"
+	"math"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -56,7 +57,7 @@ func obstacles() []event {
 				w.fill()
 				w.topics = append(w.topics, otherTopic)
 			},
-			end: func(w *world, _ []*process) { w.fillOther() },
+			end: func(w *world, _ []*process) { w.atomically(otherTopic, w.fillOther) },
 		},
 		{
 			name: "a named topic is denied", adapt: named, hidesEnds: true, end: removeFault,
@@ -91,12 +92,7 @@ func obstacles() []event {
 				w.must(w.cluster.CreateTopic("orders.excluded", 1, nil))
 				w.write(w.client, kgox.TP("orders.excluded", 0), "excluded", 1)
 			},
-			end: func(w *world, _ []*process) {
-				// No copy may see the topic before it has its records.
-				hidden := w.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: topic, Err: kerr.LeaderNotAvailable, Count: -1})
-				w.fill()
-				hidden.Remove()
-			},
+			end: func(w *world, _ []*process) { w.atomically(topic, w.fill) },
 		},
 		{
 			name: "a partition is leaderless", adapt: withRecords, end: removeFault, hidesEnds: true,
@@ -109,7 +105,7 @@ func obstacles() []event {
 			name: "the partitions are paused, and their leaders move", adapt: withRecords,
 			begin: func(p *process) { p.PauseAll() },
 			end: func(w *world, all []*process) {
-				w.cluster.ShufflePartitionLeaders()
+				w.moveLeaders(math.MaxInt64)
 				for _, p := range all {
 					p.ResumeAll()
 				}
@@ -305,6 +301,10 @@ func (p *process) checkCall(ctx context.Context, obstructed *atomic.Bool) {
 	for {
 		select {
 		case err := <-result:
+			// A new owner with a handler of its own commits its fencing token, and has no position until then.
+			if !w.job.Live && w.lastCommit().After(due) {
+				due = w.lastCommit()
+			}
 			if err != nil {
 				t.Errorf("got %v, want nil", err)
 			} else if late := time.Since(due); late > 3*time.Second {

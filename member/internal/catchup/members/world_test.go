@@ -3,6 +3,7 @@ package members
 import (
 	"context"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"strings"
 	"sync"
@@ -10,6 +11,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -156,6 +159,49 @@ func (w *world) commit(tp kgox.TopicPartition, offset int64, metadata string) {
 	var offsets kadm.Offsets
 	offsets.Add(kadm.Offset{Topic: tp.Topic, Partition: tp.Partition, At: offset, LeaderEpoch: -1, Metadata: metadata})
 	w.must(kadm.NewClient(w.client).CommitAllOffsets(context.Background(), group, offsets))
+}
+
+// moveLeaders gives each partition a new leader, which tells WaitCaughtUp that the former epoch ended at epochEnd.
+// kgo is told that nothing is lost. kfake itself can neither lose records, nor report an epoch without a successor.
+func (w *world) moveLeaders(epochEnd int64) {
+	w.cluster.ControlKey(kmsg.OffsetForLeaderEpoch.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		w.cluster.KeepControl()
+		resp := req.ResponseKind().(*kmsg.OffsetForLeaderEpochResponse)
+		for _, t := range req.(*kmsg.OffsetForLeaderEpochRequest).Topics {
+			topic := kmsg.OffsetForLeaderEpochResponseTopic{Topic: t.Topic}
+			for _, p := range t.Partitions {
+				result := kmsg.OffsetForLeaderEpochResponseTopicPartition{Partition: p.Partition, LeaderEpoch: p.LeaderEpoch, EndOffset: epochEnd}
+				if isFromKgo := p.CurrentLeaderEpoch >= 0; isFromKgo {
+					result.EndOffset = math.MaxInt64
+				}
+				topic.Partitions = append(topic.Partitions, result)
+			}
+			resp.Topics = append(resp.Topics, topic)
+		}
+		return resp, nil, true
+	})
+	for _, p := range w.cluster.PartitionInfos(topic) {
+		w.must(w.cluster.MoveTopicPartition(topic, p.Partition, (p.Leader+1)%3))
+	}
+}
+
+// atomically keeps the members from listing a topic's ends while create creates and fills it.
+func (w *world) atomically(topic string, create func()) {
+	hidden := w.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: topic, Err: kerr.LeaderNotAvailable, Count: -1})
+	defer hidden.Remove()
+	create()
+}
+
+// lastCommit returns when the group last committed an offset.
+func (w *world) lastCommit() (last time.Time) {
+	for _, partitions := range w.cluster.GroupInfo(group).Commits {
+		for _, c := range partitions {
+			if c.At.After(last) {
+				last = c.At
+			}
+		}
+	}
+	return last
 }
 
 func (w *world) sendTraffic(ctx context.Context) {
