@@ -27,8 +27,14 @@ func (co *Consumer) Topics() []string { return co.fetcher.Topics() }
 func (co *Consumer) Positions() map[kgox.TopicPartition]catchup.Owned {
 	parts := co.list()
 	all := make(map[topicPartition]catchup.Owned, len(parts))
+	latestIDs := make(map[string][16]byte) // after a refresh, each lookup copies the metadata of the whole topic
 	for _, p := range parts {
-		all[p.id] = p.forCatchUp(co.cfg.Channel.CachedTopicID(p.id.Topic))
+		id, known := latestIDs[p.id.Topic]
+		if !known {
+			id = co.cfg.Channel.CachedTopicID(p.id.Topic)
+			latestIDs[p.id.Topic] = id
+		}
+		all[p.id] = p.forCatchUp(id)
 	}
 	return all
 }
