@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -21,7 +22,7 @@ var firstOrders = key{member.Partition{Topic: "orders"}, [16]byte{1}}
 // A testCache is a cache whose copies all share one state. Each Sync takes loadTime.
 type testCache struct {
 	*cache
-	log                logBuffer
+	log                capture.Log
 	broken             atomic.Bool
 	syncing, discarded atomic.Int32
 }

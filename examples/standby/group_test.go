@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -16,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member"
 )
@@ -38,7 +38,7 @@ type testGroup struct {
 	configure  func(*member.Config)
 	startTime  time.Duration // of state.Start
 	pods       []*pod        // those that are running
-	log        logBuffer
+	log        capture.Log
 
 	mu         sync.Mutex
 	rows       map[key]*row
@@ -338,21 +338,4 @@ func (s *testState) Discard() {
 	s.group.mu.Lock()
 	defer s.group.mu.Unlock()
 	delete(s.group.copies, s)
-}
-
-type logBuffer struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (b *logBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.Write(p)
-}
-
-func (b *logBuffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.String()
 }

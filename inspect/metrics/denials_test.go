@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect/metrics"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
@@ -20,7 +21,7 @@ var denyRead = kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: "orders", Err: k
 
 // logInto returns a logger, and calls check with its output once exporters that start later have stopped.
 func logInto(t *testing.T, check func(log string)) *slog.Logger {
-	var log strings.Builder
+	var log capture.Log
 	t.Cleanup(func() { check(log.String()) })
 	return slog.New(slog.NewTextHandler(&log, nil))
 }

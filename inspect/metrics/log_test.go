@@ -6,10 +6,11 @@ import (
 	"testing"
 
 	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 )
 
 func TestLogReportsNoRecoveryWhileGroupsAreMissing(t *testing.T) {
-	var log strings.Builder
+	var log capture.Log
 	e := &Exporter{options: Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}}
 	e.logPoll([]inspect.Problem{{Code: inspect.CodeUnreachable, Target: "broker 3"}}, nil)
 	e.logPoll(nil, []string{"lost"})

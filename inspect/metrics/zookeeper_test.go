@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect/metrics"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
@@ -24,7 +25,7 @@ func TestZooKeeperOutageKeepsTheTimeUntilLoss(t *testing.T) {
 		produce(t, fake, 10)
 		commit(t, fake, "g", 1)
 		zooKeeper := fake.NewZooKeeper(t, kmsg.DescribeConfigs)
-		var log strings.Builder
+		var log capture.Log
 		t.Cleanup(func() { // after the exporter has stopped
 			if got := strings.Count(log.String(), "ZooKeeper may be down"); got != 1 {
 				t.Errorf("got the log %q, want one warning about ZooKeeper", &log)

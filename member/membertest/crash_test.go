@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 	"github.com/groupkit/groupkit/member/transact"
@@ -117,7 +118,7 @@ func TestCrashLogsNothing(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		kafka.Produce("t", "0", "1", "2")
-		var log strings.Builder
+		var log capture.Log
 		cfg := member.Config{Group: "g", Topics: []string{"t"}}
 		cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
 		m := kafka.Start(cfg, member.Each(hangAtOffset2))

@@ -1,10 +1,8 @@
 package scenarios
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"log/slog"
 	"slices"
 	"strings"
@@ -103,9 +101,8 @@ func TestABalancerWithholdsNothingForAFailedAssignorOrAnUnreadableMember(t *test
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 4)
 		broken := assign.New("broken", func(assign.Group) (assign.Plan, error) { panic("bug") })
-		var log bytes.Buffer
-		var mu sync.Mutex
-		logger := slog.New(slog.NewTextHandler(lockedWriter{&mu, &log}, nil))
+		var log capture.Log
+		logger := slog.New(slog.NewTextHandler(&log, nil))
 		// Both join the first rebalance, in which Hooks would withhold all partitions.
 		go func() {
 			time.Sleep(time.Millisecond)
@@ -114,23 +111,10 @@ func TestABalancerWithholdsNothingForAFailedAssignorOrAnUnreadableMember(t *test
 		plain := startPlainClient(t, kafka, member.Balancer(broken, member.BalancerLogger(logger)))
 		time.Sleep(time.Second)
 
-		mu.Lock()
-		defer mu.Unlock()
 		if plain.count() != 4 || !strings.Contains(log.String(), "the assignor panicked") || !strings.Contains(log.String(), "isolated") {
 			t.Errorf("got %d partitions and this log, want 4, the panic and the isolated member:\n%s", plain.count(), &log)
 		}
 	})
-}
-
-type lockedWriter struct {
-	mu *sync.Mutex
-	w  io.Writer
-}
-
-func (l lockedWriter) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.w.Write(p)
 }
 
 func TestDataTravelsBothWaysAndIsResentOnCompletion(t *testing.T) {

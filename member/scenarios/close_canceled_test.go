@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -66,7 +67,7 @@ func TestCloseWarnsOfACanceledContext(t *testing.T) {
 		} {
 			t.Run(name+"/"+state, func(t *testing.T) {
 				membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
-					var log lockedBuffer
+					var log capture.Log
 					closeIt := start(t, kafka, slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn})))
 					defer func() { _ = closeIt(context.Background()) }()
 					if c.isClosed {

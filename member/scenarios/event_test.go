@@ -1,34 +1,21 @@
 package scenarios
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"log/slog"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
-
-// lockedBuffer is a buffer that any goroutine may log to.
-type lockedBuffer struct {
-	mu sync.Mutex
-	bytes.Buffer
-}
-
-func (b *lockedBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.Buffer.Write(p)
-}
 
 // Each event is one log record, with the group, member, generation, state change and cause. Failures are
 // warnings.
@@ -36,7 +23,7 @@ func TestEventsAreLogged(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
 		produce(t, cluster, 1, 1)
-		var log lockedBuffer
+		var log capture.Log
 		r := startRun(t, cluster, func(cfg *member.Config) {
 			cfg.Logger = slog.New(slog.NewJSONHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 			cfg.OnFailure = nil // which stops the member
@@ -46,14 +33,12 @@ func TestEventsAreLogged(t *testing.T) {
 			t.Fatal("Run returned nil, want the handler's failure")
 		}
 		shut(t, r.Member)
-		log.mu.Lock()
-		defer log.mu.Unlock()
 		type record struct {
 			Msg, Level, Group, Member, From, State, Err, Reason, Assigned string
 			Generation                                                    int32
 		}
 		logged := map[string][]record{}
-		for decoder := json.NewDecoder(&log.Buffer); decoder.More(); {
+		for decoder := json.NewDecoder(strings.NewReader(log.String())); decoder.More(); {
 			var one record
 			if err := decoder.Decode(&one); err != nil {
 				t.Fatal(err)
@@ -99,7 +84,7 @@ func TestEventsAreLogged(t *testing.T) {
 func TestEventsOfElectionsAreLogged(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
-		var log lockedBuffer
+		var log capture.Log
 		c := stand(t, cluster, member.ElectionConfig{
 			Client:           []kgo.Opt{kgo.ClientID("me")},
 			SessionTimeout:   30 * time.Second,
@@ -108,10 +93,8 @@ func TestEventsOfElectionsAreLogged(t *testing.T) {
 		})
 		eventually(t, "the candidate leads", c.Leading)
 		c.close(t)
-		log.mu.Lock()
-		defer log.mu.Unlock()
 		pending := c.events.All()
-		for decoder := json.NewDecoder(&log.Buffer); decoder.More(); pending = pending[1:] {
+		for decoder := json.NewDecoder(strings.NewReader(log.String())); decoder.More(); pending = pending[1:] {
 			var one struct {
 				Msg, Group, Member, ClientID         string
 				SessionTimeoutMs, RebalanceTimeoutMs int64
@@ -138,9 +121,9 @@ func TestEventsOfElectionsAreLogged(t *testing.T) {
 
 // One join is one line, however many requests it takes, and no value is printed as a Go struct.
 func TestTheTextLogIsReadable(t *testing.T) {
-	text := func(log *lockedBuffer) *slog.Logger { return slog.New(slog.NewTextHandler(log, nil)) }
-	members := func(more func(*member.Config)) func(*testing.T, *kafkatest.Cluster, *lockedBuffer) {
-		return func(t *testing.T, cluster *kafkatest.Cluster, log *lockedBuffer) {
+	text := func(log *capture.Log) *slog.Logger { return slog.New(slog.NewTextHandler(log, nil)) }
+	members := func(more func(*member.Config)) func(*testing.T, *kafkatest.Cluster, *capture.Log) {
+		return func(t *testing.T, cluster *kafkatest.Cluster, log *capture.Log) {
 			r := startRun(t, cluster, func(cfg *member.Config) {
 				cfg.Logger = text(log)
 				more(cfg)
@@ -149,13 +132,13 @@ func TestTheTextLogIsReadable(t *testing.T) {
 			shut(t, r.Member)
 		}
 	}
-	for name, run := range map[string]func(*testing.T, *kafkatest.Cluster, *lockedBuffer){
+	for name, run := range map[string]func(*testing.T, *kafkatest.Cluster, *capture.Log){
 		"a member":        members(func(*member.Config) {}),
 		"a static member": members(func(cfg *member.Config) { cfg.Client = append(cfg.Client, kgo.InstanceID("pod-0")) }),
 		"a KIP-848 member": members(func(cfg *member.Config) {
 			cfg.GroupProtocol, cfg.Protocols = member.ConsumerProtocol, nil
 		}),
-		"a candidate": func(t *testing.T, cluster *kafkatest.Cluster, log *lockedBuffer) {
+		"a candidate": func(t *testing.T, cluster *kafkatest.Cluster, log *capture.Log) {
 			c := stand(t, cluster, member.ElectionConfig{Logger: text(log)})
 			eventually(t, "the candidate leads", c.Leading)
 			c.close(t)
@@ -163,10 +146,8 @@ func TestTheTextLogIsReadable(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
-				var log lockedBuffer
+				var log capture.Log
 				run(t, fakeCluster(t, 1), &log)
-				log.mu.Lock()
-				defer log.mu.Unlock()
 				if n := strings.Count(log.String(), " joining\""); n != 1 {
 					t.Errorf("the log has %d joins, want 1:\n%s", n, log.String())
 				}
@@ -181,7 +162,7 @@ func TestTheTextLogIsReadable(t *testing.T) {
 func TestTheLogNamesNoPartitionOfATopicThatIsMissing(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
-		var log lockedBuffer
+		var log capture.Log
 		var failures []member.Failure
 		cfg := poisoned(&failures)
 		cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
@@ -203,7 +184,7 @@ func TestPanicsAreLoggedWithTheirStacks(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
 		produce(t, cluster, 1, 1)
-		var log lockedBuffer
+		var log capture.Log
 		r := startRun(t, cluster, func(cfg *member.Config) {
 			cfg.Logger = slog.New(slog.NewJSONHandler(&log, nil))
 			cfg.Attempts, cfg.Backoff = 2, panicInBackoff
@@ -211,10 +192,8 @@ func TestPanicsAreLoggedWithTheirStacks(t *testing.T) {
 		}, member.Each(func(_ context.Context, record *kgo.Record) error { return panicInTheHandler(record) }))
 		r.await(t, member.EventPartitionStopped)
 		shut(t, r.Member)
-		log.mu.Lock()
-		defer log.mu.Unlock()
 		stacks := map[string]string{}
-		for decoder := json.NewDecoder(&log.Buffer); decoder.More(); {
+		for decoder := json.NewDecoder(strings.NewReader(log.String())); decoder.More(); {
 			var one struct{ Msg, Err, Stack string }
 			if err := decoder.Decode(&one); err != nil {
 				t.Fatal(err)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -23,7 +22,7 @@ func TestHooksInTwoConsumersLogTheCause(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, k *membertest.Kafka) {
 				k.CreateTopic("orders", 6)
 				k.CreateTopic("orders.dead", 2)
-				var logs [3]processLog
+				var logs [3]capture.Log
 				for i := range logs {
 					startFramework(t, k, &logs[i], addsTopics)
 					time.Sleep(20 * time.Second)
@@ -32,8 +31,8 @@ func TestHooksInTwoConsumersLogTheCause(t *testing.T) {
 				time.Sleep(runTime)
 
 				for i := range logs {
-					lines := logs[i].All()
-					causes := logs[i].Where(func(line string) bool { return strings.Contains(line, "separate Hooks") })
+					lines := logs[i].Lines()
+					causes := logs[i].LinesWith("separate Hooks")
 					const most = int(runTime/(5*time.Minute)) + 1
 					if len(lines) == 0 || len(lines) > most || len(causes) != len(lines) {
 						t.Errorf("process %d logged %q, want 1 to %d warnings, all about separate Hooks", i, lines, most)
@@ -44,16 +43,8 @@ func TestHooksInTwoConsumersLogTheCause(t *testing.T) {
 	}
 }
 
-// A processLog holds the lines that one process has logged.
-type processLog struct{ capture.Events[string] }
-
-func (l *processLog) Write(line []byte) (int, error) {
-	l.Add(string(line))
-	return len(line), nil
-}
-
 // startFramework creates two consumers from one Hooks, and attaches the first.
-func startFramework(t *testing.T, k *membertest.Kafka, log *processLog, addsTopics bool) {
+func startFramework(t *testing.T, k *membertest.Kafka, log *capture.Log, addsTopics bool) {
 	t.Helper()
 	hooks, err := member.NewHooks(member.HooksConfig{
 		Protocols: []member.Protocol{{Assignor: assign.Balanced{}}, {Assignor: assign.CooperativeSticky()}},

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member"
 )
@@ -100,7 +101,7 @@ func TestOnKIP848ARejectedJoinIsReportedAsLost(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster848(t, 1)
 		fault := cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ConsumerGroupHeartbeat}, Err: rejection, Count: -1})
-		var log lockedBuffer
+		var log capture.Log
 		r := startRun(t, cluster, func(cfg *member.Config) {
 			onKIP848(cfg)
 			cfg.Logger, cfg.CommitInterval = slog.New(slog.NewJSONHandler(&log, nil)), time.Second
@@ -125,8 +126,6 @@ func TestOnKIP848ARejectedJoinIsReportedAsLost(t *testing.T) {
 		if failed := r.all(member.EventFetchFailed); len(failed) > 0 {
 			t.Errorf("got %d FetchFailed events, want none; the first is %v", len(failed), failed[0].Err)
 		}
-		log.mu.Lock()
-		defer log.mu.Unlock()
 		logged := 0
 		for line := range strings.Lines(log.String()) {
 			if !strings.Contains(line, rejection.Message) {

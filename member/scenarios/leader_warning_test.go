@@ -1,7 +1,6 @@
 package scenarios
 
 import (
-	"bytes"
 	"context"
 	"log/slog"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -37,7 +37,7 @@ func TestAFollowerWarnsThatLeadMayRunNowhere(t *testing.T) {
 				for _, kind := range c.before {
 					defer joinAs(t, kafka, kind, c.cfg)()
 				}
-				var log bytes.Buffer
+				var log capture.Log
 				c.cfg.Logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
 				stop := joinAs(t, kafka, c.follower, c.cfg)
 				defer joinAs(t, kafka, "Member", member.HooksConfig{})() // further rebalances do not repeat the warning

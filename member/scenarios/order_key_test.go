@@ -1,7 +1,6 @@
 package scenarios
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"log/slog"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -29,7 +29,7 @@ func TestOrderKeyKeepsTheOrderDespitePanics(t *testing.T) {
 		}
 		kafka.ProduceRecords(all...)
 
-		var log bytes.Buffer
+		var log capture.Log
 		cfg := byKey(member.Config{OrderKey: func(r *kgo.Record) []byte {
 			key, offset := r.Headers[0].Value, r.Offset
 			r.Headers[0], r.Offset = kgo.RecordHeader{}, -1

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -98,7 +99,7 @@ func TestPatternsThatMatchInternalTopicsCauseOneWarning(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				var log lockedBuffer
+				var log capture.Log
 				cfg := member.Config{Group: "g", Topics: []string{c.topic}, GroupProtocol: c.protocol, Client: c.options}
 				logged := cfg
 				logged.Logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))

@@ -1,7 +1,6 @@
 package scenarios
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"log/slog"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -19,7 +19,7 @@ func TestAPauseAndTheRedeliveryThatItCausesAreLogged(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		kafka.ProduceRecords(&kgo.Record{Topic: "t"}, &kgo.Record{Topic: "t"}, &kgo.Record{Topic: "t"})
-		var log bytes.Buffer
+		var log capture.Log
 		cfg := byKey(member.Config{Attempts: 1000})
 		cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
 		m := kafka.Start(cfg, member.Each(func(_ context.Context, r *kgo.Record) error {

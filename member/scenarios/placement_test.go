@@ -1,7 +1,6 @@
 package scenarios
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -45,7 +45,7 @@ func TestPlacementWarnsAboutSettingsWithoutEffect(t *testing.T) {
 	} {
 		membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 			kafka.CreateTopic("t", 4)
-			var log bytes.Buffer
+			var log capture.Log
 			c.hooks.Logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
 			m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}, HooksConfig: c.hooks, Client: c.client}, acceptBatch)
 			time.Sleep(90 * time.Second)

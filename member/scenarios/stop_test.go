@@ -1,7 +1,6 @@
 package scenarios
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"log/slog"
@@ -16,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/greynet"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
@@ -183,7 +183,7 @@ func TestRunUntilLetsHandlersFinishAndRunWarnsThatItDoesNot(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 				kafka.CreateTopic("t", 1)
 				kafka.Produce("t", "1", "2", "3")
-				var log bytes.Buffer
+				var log capture.Log
 				m, err := member.New(member.Config{
 					Group: "g", Topics: []string{"t"}, Client: kafka.Client(),
 					HooksConfig: member.HooksConfig{Logger: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))},

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -148,7 +149,7 @@ func TestSubscriptionAdditionOfAMissingTopicSkipsNothing(t *testing.T) {
 
 func TestSubscriptionAdditionReportsMissingRetries(t *testing.T) {
 	subscriptionTest(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
-		var log strings.Builder
+		var log capture.Log
 		cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
 		cfg.RetryDelays = []time.Duration{time.Minute}
 		errDown := errors.New("the database is down")

@@ -1,7 +1,6 @@
 package scenarios
 
 import (
-	"bytes"
 	"errors"
 	"log/slog"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
@@ -77,7 +77,7 @@ func TestAMemberReportsAProtocolMismatch(t *testing.T) {
 func TestAGracefulShutdownOfALeaderLogsNoError(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
-		var log bytes.Buffer
+		var log capture.Log
 		m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}, HooksConfig: member.HooksConfig{Logger: slog.New(slog.NewTextHandler(&log, nil))}}, ignore)
 		time.Sleep(5 * time.Second)
 		if err := m.Stop(); err != nil {

@@ -1,5 +1,5 @@
-// Package capture collects the events and records that a test observes. Its types are safe for concurrent
-// use, and their zero values are empty.
+// Package capture collects the events, records and logs that a test observes. Its types are safe for
+// concurrent use, and their zero values are empty.
 package capture
 
 import (

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
@@ -31,7 +32,7 @@ func TestAMissingAttachIsReportedOnce(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
-				var log strings.Builder
+				var log capture.Log
 				var got []error
 				g := New(Config{Protocols: []groupmeta.Protocol{cooperative}, Membership: new(membership.Tracker), Events: events.New(events.Config{
 					Name: "member", Logger: slog.New(slog.NewTextHandler(&log, nil)), ErrAttrs: func(error) []slog.Attr { return nil },

@@ -58,7 +58,7 @@ type process struct {
 	kgo       *kgo.Client
 	started   time.Time
 	emitted   capture.Events[events.Event]
-	warnings  logLines
+	warnings  capture.Log
 	led       capture.Events[*leadership.Term]
 	ends      capture.Events[termEnd]
 	evictions capture.Events[error] // reported to the Owner
@@ -68,13 +68,6 @@ type process struct {
 type termEnd struct {
 	at    time.Time
 	cause error
-}
-
-type logLines struct{ capture.Events[string] }
-
-func (l *logLines) Write(line []byte) (int, error) {
-	l.Add(string(line))
-	return len(line), nil
 }
 
 // inProcess runs test in virtual time, with a process that has not started.
@@ -253,8 +246,8 @@ func (p *process) wantEvents(kind events.Kind, want ...time.Duration) {
 
 func (p *process) wantWarnings(text string, want int) {
 	p.t.Helper()
-	if got := p.warnings.Where(func(line string) bool { return strings.Contains(line, text) }); len(got) != want {
-		p.t.Errorf("got the warnings %q, want %d with %q", p.warnings.All(), want, text)
+	if got := p.warnings.LinesWith(text); len(got) != want {
+		p.t.Errorf("got the warnings %q, want %d with %q", p.warnings.Lines(), want, text)
 	}
 }
 

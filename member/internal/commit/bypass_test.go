@@ -1,7 +1,6 @@
 package commit
 
 import (
-	"bytes"
 	"errors"
 	"log/slog"
 	"net"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
@@ -29,7 +29,7 @@ type bypassRig struct {
 
 	watch   *BypassWatch
 	records []*kgo.Record
-	log     bytes.Buffer
+	log     capture.Log
 	written atomic.Int32 // commit requests
 }
 

@@ -48,20 +48,6 @@ func (w *world) expireLease() {
 	w.Recover()
 }
 
-// A logBook collects log lines.
-type logBook struct{ lines capture.Events[string] }
-
-func (l *logBook) Write(line []byte) (int, error) {
-	l.lines.Add(string(line))
-	return len(line), nil
-}
-
-func (l *logBook) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
-
-func (l *logBook) with(text string) []string {
-	return l.lines.Where(func(line string) bool { return strings.Contains(line, text) })
-}
-
 func TestCanceledCallLosesNoRecord(t *testing.T) {
 	const records = 30
 	styles := map[string]func(*world, member.Config, recordFunc) *membertest.Member{
@@ -140,9 +126,9 @@ func TestCanceledCallLosesNoRecord(t *testing.T) {
 func TestCanceledCallKeepsItsProgress(t *testing.T) {
 	for _, marked := range []int{0, 4, 10} {
 		inWorld(t, 10, func(t *testing.T, w *world) {
-			var log logBook
+			var log capture.Log
 			cfg := configure(member.Config{BatchWait: time.Second})
-			cfg.Logger = log.logger()
+			cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
 			m := w.Start(cfg, func(ctx context.Context, _ []*kgo.Record) error {
 				<-ctx.Done()
 				member.Progress(ctx, marked)
@@ -156,7 +142,7 @@ func TestCanceledCallKeepsItsProgress(t *testing.T) {
 			if got := len(m.Handled()); got != marked {
 				t.Errorf("membertest reports %d handled records, want %d", got, marked)
 			}
-			if got := log.with("Each or MaxBatch"); len(got) != 1 || !strings.Contains(got[0], "records=10") {
+			if got := log.LinesWith("Each or MaxBatch"); len(got) != 1 || !strings.Contains(got[0], "records=10") {
 				t.Errorf("got the warnings %q, want one with the size of the call", got)
 			}
 		})
@@ -253,9 +239,9 @@ func TestCanceledCallThatHungLimitsOnlyAFewCalls(t *testing.T) {
 
 func TestCanceledRunCommitsNilAndWarnsOnce(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
-		var log logBook
+		var log capture.Log
 		cfg := configure(member.Config{BatchWait: time.Second, DrainTimeout: 4 * time.Second})
-		cfg.Logger = log.logger()
+		cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
 		job := w.StartFunc(cfg, func(ctx context.Context, m *member.Member) error {
 			for range 2 {
 				w.fill(10, 0)
@@ -273,7 +259,7 @@ func TestCanceledRunCommitsNilAndWarnsOnce(t *testing.T) {
 		})
 		_ = job.Wait()
 		w.want(20)
-		if got := log.with("ctx.Err()"); len(got) != 1 {
+		if got := log.LinesWith("ctx.Err()"); len(got) != 1 {
 			t.Errorf("got the warnings %q, want one", got)
 		}
 	})
@@ -290,10 +276,10 @@ func TestCanceledStallCommitsNil(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, 2, func(t *testing.T, w *world) {
-				var log logBook
+				var log capture.Log
 				cfg := configure(c.cfg)
 				cfg.StallTimeout = 2 * time.Second
-				cfg.Logger = log.logger()
+				cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
 				cfg.OnEvent = func(e member.Event) {
 					if e.Kind == member.EventStalled {
 						time.Sleep(10 * time.Millisecond) // so that the drain overtakes the watchdog
@@ -302,7 +288,7 @@ func TestCanceledStallCommitsNil(t *testing.T) {
 				w.Start(cfg, loop(sleeping(c.takes)))
 				time.Sleep(10 * time.Second)
 				w.want(2)
-				if got := log.with("ctx.Err()"); len(got) != 1 {
+				if got := log.LinesWith("ctx.Err()"); len(got) != 1 {
 					t.Errorf("got the warnings %q, want one", got)
 				}
 			})

@@ -2,12 +2,14 @@ package consume_test
 
 import (
 	"context"
+	"log/slog"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member"
 )
@@ -48,11 +50,11 @@ func (w *world) mistakesAfter(event string, handle member.Handler) (warnings []s
 	w.CreateTopic("more", 1)
 	w.Produce("more", make([]string, 30)...)
 	w.fill(30, 0)
-	var log logBook
+	var log capture.Log
 	cfg := withShortLease()
 	cfg.Topics = append(cfg.Topics, "more")
 	cfg.BatchWait = time.Second
-	cfg.Logger = log.logger()
+	cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
 	m := w.StartFunc(cfg, func(ctx context.Context, m *member.Member) error {
 		if event == "canceled Run" {
 			defer m.Close(context.Background())
@@ -73,7 +75,7 @@ func (w *world) mistakesAfter(event string, handle member.Handler) (warnings []s
 	}
 	time.Sleep(time.Minute)
 	for _, text := range []string{"ErrInterrupted", "after it was canceled", "lease expired during"} {
-		warnings = append(warnings, log.with(text)...)
+		warnings = append(warnings, log.LinesWith(text)...)
 	}
 	return warnings
 }
@@ -146,9 +148,9 @@ func TestMistakeIsNotReportedForACorrectHandler(t *testing.T) {
 
 func TestMistakeThatLosesRecordsIsReportedAfterAHarmlessOne(t *testing.T) {
 	inWorld(t, 30, func(t *testing.T, w *world) {
-		var log logBook
+		var log capture.Log
 		cfg := configure(member.Config{BatchWait: time.Second})
-		cfg.Logger = log.logger()
+		cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
 		m := w.Start(cfg, loop(stoppingWith(nil)))
 		time.Sleep(8500 * time.Millisecond)
 		if err := m.Seek("in", 0, 5); err != nil {
@@ -157,11 +159,11 @@ func TestMistakeThatLosesRecordsIsReportedAfterAHarmlessOne(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		m.PauseAll()
 		w.want(30)
-		if got := log.with("did not commit"); len(got) != 1 {
+		if got := log.LinesWith("did not commit"); len(got) != 1 {
 			t.Errorf("got the warnings %q for the Seek, want one", got)
 		}
 		const offsets = "firstOffset=5 lastOffset=29"
-		if got := log.with("any that it skipped"); len(got) != 1 || !strings.Contains(got[0], offsets) {
+		if got := log.LinesWith("any that it skipped"); len(got) != 1 || !strings.Contains(got[0], offsets) {
 			t.Errorf("got the warnings %q for the pause, want one with %s", got, offsets)
 		}
 	})

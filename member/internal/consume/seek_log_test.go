@@ -2,6 +2,7 @@ package consume_test
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"strings"
 	"testing"
@@ -9,13 +10,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/member"
 )
 
 func TestSeekLogsSkippedRecordsWithARateLimit(t *testing.T) {
 	inWorld(t, 1000, func(t *testing.T, w *world) {
-		var log logBook
-		cfg := member.Config{HooksConfig: member.HooksConfig{Logger: log.logger()}}
+		var log capture.Log
+		cfg := member.Config{HooksConfig: member.HooksConfig{Logger: slog.New(slog.NewTextHandler(&log, nil))}}
 		m := w.run(cfg, func(m *member.Member) member.Handler {
 			return member.Each(func(_ context.Context, r *kgo.Record) error {
 				if r.Offset == 9 {
@@ -51,7 +53,7 @@ func TestSeekLogsSkippedRecordsWithARateLimit(t *testing.T) {
 				want = append(want, prefix+step.logs+"\n")
 			}
 			var got []string
-			for _, line := range log.lines.All() {
+			for _, line := range log.Lines() {
 				if _, attrs, found := strings.Cut(line, `level=INFO msg="Seek skipped unhandled records" `); found {
 					got = append(got, attrs)
 				}

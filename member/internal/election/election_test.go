@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member/internal/ballot"
 	"github.com/groupkit/groupkit/member/internal/events"
@@ -233,7 +234,7 @@ func TestStartRejectsAClientThatConsumesOrIsStatic(t *testing.T) {
 }
 
 func TestIgnoredOptionsAreNamedWithTheirReplacement(t *testing.T) {
-	var log strings.Builder
+	var log capture.Log
 	warnOfIgnoredOptions(Config{
 		Client: []kgo.Opt{kgo.ClientID("a"), kgo.SessionTimeout(time.Minute)},
 		Events: events.New(events.Config{Logger: slog.New(slog.NewTextHandler(&log, nil))}),

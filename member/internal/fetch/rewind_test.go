@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member/internal/events"
 )
@@ -56,7 +57,7 @@ func TestRenewalWarnsOnceIfABrokerRefusesConnections(t *testing.T) {
 	for _, responded := range []bool{false, true} {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
 			f := newFetcher(kafkatest.NewCluster(t).NewClient(t))
-			var log strings.Builder
+			var log capture.Log
 			f.cfg.Events = events.New(events.Config{Logger: slog.New(slog.NewTextHandler(&log, nil))})
 			refusing := kgo.BrokerMetadata{NodeID: 9, Host: "127.0.0.1", Port: 1}
 			f.cfg.Hook.OnBrokerWrite(refusing, int16(kmsg.Fetch), 0, 0, 0, nil)

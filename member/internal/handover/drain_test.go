@@ -10,6 +10,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 )
 
@@ -18,7 +19,7 @@ type rig struct {
 	*Handover
 	owned   int
 	refused map[string][]int32
-	log     strings.Builder
+	log     capture.Log
 
 	encoded []byte
 	seen    assign.Member
@@ -121,7 +122,7 @@ func TestNoUpdateOverwritesAnother(t *testing.T) {
 		r.refused = nil
 		r.RefusedChanged(true)
 		want("a recovery", 2, true, true)
-		if r.log.Len() > 0 {
+		if r.log.String() != "" {
 			t.Errorf("got the log %q, want none", &r.log)
 		}
 	})

@@ -44,7 +44,7 @@ func TestRacksThatMatchNoReplicaAreLoggedOnce(t *testing.T) {
 			r.Balance(map[string]int32{"t": 1})
 		}
 		switch {
-		case c.want == "" && log.Len() > 0:
+		case c.want == "" && log.String() != "":
 			t.Errorf("%s: got the log %q, want none", c.name, log)
 		case c.want != "" && strings.Count(log.String(), c.want) != 1:
 			t.Errorf("%s: got the log %q, want one warning with %s", c.name, log, c.want)

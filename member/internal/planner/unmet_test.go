@@ -10,6 +10,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/member/internal/events"
 )
 
@@ -21,8 +22,8 @@ func (l *leader) leadFor(d time.Duration) {
 	<-ctx.Done()
 }
 
-func newLoggingLeader(t *testing.T, a assign.Assignor) (*leader, *strings.Builder) {
-	log := new(strings.Builder)
+func newLoggingLeader(t *testing.T, a assign.Assignor) (*leader, *capture.Log) {
+	log := new(capture.Log)
 	l := newLeader(t, Config{})
 	l.protocol = cooperative(a)
 	l.planner.cfg.Events = events.New(events.Config{Logger: slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))})
@@ -61,7 +62,7 @@ func TestViolationsDuringRestartsAreNotLogged(t *testing.T) {
 			l.leadFor(50 * time.Second)
 		}
 		l.adopted.LogViolations(t.Context(), func() bool { return false })
-		if log.Len() > 0 {
+		if log.String() != "" {
 			t.Errorf("got the log %q, want none", log)
 		}
 	})

@@ -27,9 +27,7 @@ type fixture struct {
 	t        *testing.T
 	kafka    *kafkatest.Cluster
 	reported capture.Events[events.Event]
-
-	mu  sync.Mutex
-	log strings.Builder
+	log      capture.Log
 }
 
 // onCluster runs a test on a cluster that has one broker, unless opts say otherwise.
@@ -47,24 +45,15 @@ func runOnCluster(t *testing.T, name string, test func(*testing.T, *fixture), op
 // start runs a Writer until the test ends, and lets it check its topics.
 func (f *fixture) start(cfg *Config, opts ...kgo.Opt) {
 	emitter := events.New(events.Config{Logger: slog.New(slog.DiscardHandler), OnEvent: f.reported.Add})
-	f.Writer = NewWriter(*cfg, f.kafka.NewClient(f.t, opts...), emitter, slog.New(slog.NewTextHandler(f, nil)))
+	f.Writer = NewWriter(*cfg, f.kafka.NewClient(f.t, opts...), emitter, slog.New(slog.NewTextHandler(&f.log, nil)))
 	var running sync.WaitGroup
 	running.Go(func() { f.Run(f.t.Context()) })
 	f.t.Cleanup(running.Wait)
 	time.Sleep(2 * time.Second)
 }
 
-// Write implements io.Writer for the log.
-func (f *fixture) Write(p []byte) (int, error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.log.Write(p)
-}
-
 func (f *fixture) wantWarning(text string, want bool) {
 	f.t.Helper()
-	f.mu.Lock()
-	defer f.mu.Unlock()
 	if strings.Contains(f.log.String(), text) != want {
 		f.t.Errorf("got the log %q, want %q in it: %t", &f.log, text, want)
 	}

@@ -12,11 +12,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 )
 
 func TestMissingTopicIsReportedOnceUntilItIsCreated(t *testing.T) {
 	inGroup(t, "", classic, func(t *testing.T, g *group) {
-		var log strings.Builder
+		var log capture.Log
 		g.eventLog = slog.NewTextHandler(&log, nil)
 		m := g.start(Config{Topics: []string{"t", "late"}}, kgo.MetadataMaxAge(timeout))
 		pass(3 * missingTopicInterval)

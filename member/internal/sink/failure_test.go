@@ -1,7 +1,6 @@
 package sink_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
@@ -83,7 +83,7 @@ func TestSinkGetsATooLargeBatchThroughAndLogsIt(t *testing.T) {
 				return nil
 			}
 			s.fill(200)
-			var log bytes.Buffer
+			var log capture.Log
 			cfg := member.Config{Attempts: 1}
 			cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
 			m := s.start(cfg, member.SinkConfig{})

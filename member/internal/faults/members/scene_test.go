@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"regexp"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 	"github.com/groupkit/groupkit/member/membertest"
@@ -33,7 +33,7 @@ const (
 type scene struct {
 	*membertest.Kafka
 	t        *testing.T
-	log      *defaultLog
+	log      *capture.Log
 	mode     mode
 	repaired chan struct{}
 	repair   func()
@@ -187,27 +187,10 @@ func (s *scene) wantHealthy(m *member.Member) {
 	}
 }
 
-// A defaultLog has the warnings that slog.Default received.
-type defaultLog struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func captureDefaultLog(t *testing.T) *defaultLog {
-	log, previous := new(defaultLog), slog.Default()
+// captureDefaultLog collects the warnings that slog.Default receives.
+func captureDefaultLog(t *testing.T) *capture.Log {
+	log, previous := new(capture.Log), slog.Default()
 	slog.SetDefault(slog.New(slog.NewTextHandler(log, nil)))
 	t.Cleanup(func() { slog.SetDefault(previous) })
 	return log
-}
-
-func (l *defaultLog) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(p)
-}
-
-func (l *defaultLog) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.String()
 }
