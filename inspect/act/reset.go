@@ -12,12 +12,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect"
-	"github.com/groupkit/groupkit/inspect/internal/exchange"
+	"github.com/groupkit/groupkit/inspect/internal/rpc/listoffsets"
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/inspect/problem"
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
@@ -230,45 +230,32 @@ func (a *Actor) logs(ctx context.Context, partitions []predict.TopicPartition, p
 	}
 	slices.Sort(topics)
 	topics = slices.Compact(topics)
-	return exchange.Await(ctx, func() (l logs, err error) {
-		admin := kadm.NewClient(a.client)
-		if l.start, err = listedInPart(admin.ListStartOffsets(ctx, topics...)); err != nil {
+
+	var l logs
+	var err error
+	if l.start, err = a.listInPart(ctx, kgox.AtStart, topics); err != nil {
+		return l, err
+	}
+	if position.kind == toTime {
+		// List these before the end offsets, so that a record produced in between
+		// is not out of range.
+		if l.after, err = a.listInPart(ctx, position.n, topics); err != nil {
 			return l, err
 		}
-		if position.kind == toTime {
-			// List these before the end offsets, so that a record produced in between
-			// is not out of range.
-			if l.after, err = listedInPart(admin.ListOffsetsAfterMilli(ctx, position.n, topics...)); err != nil {
-				return l, err
-			}
-		}
-		l.end, err = listedInPart(admin.ListEndOffsets(ctx, topics...))
-		return l, err
-	})
+	}
+	l.end, err = a.listInPart(ctx, kgox.AtEnd, topics)
+	return l, err
 }
 
-// listedInPart converts shard errors to per-partition errors, so that the other
-// partitions can still be planned.
-func listedInPart(listed kadm.ListedOffsets, err error) (kadm.ListedOffsets, error) {
-	failed, ok := errors.AsType[*kadm.ShardErrors](err)
-	if !ok || failed.AllFailed {
-		return listed, err
-	}
-	for _, shard := range failed.Errs {
-		requested, ok := shard.Req.(*kmsg.ListOffsetsRequest)
-		if !ok {
-			return listed, err
+// listInPart fails only if no partition has an offset, so that the others can still be planned.
+func (a *Actor) listInPart(ctx context.Context, timestamp int64, topics []string) (kadm.ListedOffsets, error) {
+	listed, err := listoffsets.List(ctx, a.client, timestamp, topics...)
+	listed.Each(func(o kadm.ListedOffset) {
+		if o.Err == nil {
+			err = nil
 		}
-		for _, topic := range requested.Topics {
-			if listed[topic.Topic] == nil {
-				listed[topic.Topic] = map[int32]kadm.ListedOffset{}
-			}
-			for _, p := range topic.Partitions {
-				listed[topic.Topic][p.Partition] = kadm.ListedOffset{Topic: topic.Topic, Partition: p.Partition, Offset: -1, Err: shard.Err}
-			}
-		}
-	}
-	return listed, nil
+	})
+	return listed, err
 }
 
 // expand replaces [predict.AllPartitions] with the topic's partitions, and
@@ -280,7 +267,7 @@ func (l logs) expand(requested []predict.TopicPartition) []predict.TopicPartitio
 			all = append(all, at)
 			continue
 		}
-		for number := range l.end[at.Topic] { // kadm reports a topic error as partition -1
+		for number := range l.end[at.Topic] { // a topic's error is in partition -1
 			all = append(all, predict.TopicPartition{Topic: at.Topic, Partition: number})
 		}
 		if len(l.end[at.Topic]) == 0 {

@@ -1,6 +1,7 @@
 package act_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -394,6 +395,28 @@ func TestOnePartitionWithoutLeaderFailsAlone(t *testing.T) {
 		}
 		if now := offsetsOf(t, client); !slices.Equal(now, []string{"orders-0:1", "orders-1:4", "returns-0:5"}) {
 			t.Errorf("got offsets %v, want only orders-0 changed, to 1", now)
+		}
+	})
+}
+
+func TestPlanResetCoversTheOtherPartitionsIfALeaderIsDown(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake, client, from := newFilledGroup(t)
+		up := fake.CoordinatorFor("workers")
+		down := (up + 1) % 3
+		err := errors.Join(fake.MoveTopicPartition("orders", 0, up), fake.MoveTopicPartition("orders", 1, down), fake.MoveTopicPartition("returns", 0, up))
+		if err != nil {
+			t.Fatal(err)
+		}
+		fake.Refuse(down)
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		plan, err := act.New(client).PlanReset(ctx, "workers", act.ToTime(from))
+		if err != nil || len(plan.Data.Partitions) != 2 {
+			t.Fatalf("got %+v and %v, want a plan for two partitions", plan.Data, err)
+		}
+		if len(plan.Errors) != 1 || plan.Errors[0].Code != inspect.CodeUnreachable || plan.Errors[0].Target != "orders-1" {
+			t.Errorf("got the errors %+v, want BROKER_UNREACHABLE for orders-1", plan.Errors)
 		}
 	})
 }

@@ -14,7 +14,9 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/internal/exchange"
+	"github.com/groupkit/groupkit/inspect/internal/rpc/listoffsets"
 	"github.com/groupkit/groupkit/inspect/predict"
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
@@ -77,7 +79,7 @@ func (a *Actor) transactedAhead(ctx context.Context, group string, committed map
 	if err != nil {
 		return nil, err
 	}
-	ends, err := exchange.Await(ctx, func() (kadm.ListedOffsets, error) { return admin.ListEndOffsets(ctx, topics...) })
+	ends, err := listoffsets.List(ctx, a.client, kgox.AtEnd, topics...)
 	if err != nil {
 		return nil, err
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/inspect"
-	"github.com/groupkit/groupkit/inspect/internal/exchange"
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
+	"github.com/groupkit/groupkit/inspect/internal/rpc/listoffsets"
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/internal/memberbytes"
 )
@@ -106,9 +106,7 @@ func find[T any](ctx context.Context, t *Topic, filter *Filter, answer *inspect.
 	answer.Errors = append(answer.Errors, problems...)
 	var since kadm.ListedOffsets
 	if !filter.Since.IsZero() {
-		since, err = exchange.Await(ctx, func() (kadm.ListedOffsets, error) {
-			return kadm.NewClient(t.client).ListOffsetsAfterMilli(ctx, filter.Since.UnixMilli(), t.name)
-		})
+		since, err = listoffsets.List(ctx, t.client, filter.Since.UnixMilli(), t.name)
 		if err != nil {
 			return fail(problem.From(err, t.name, fmt.Sprintf("find the first dead-letter record at that time in %q", t.name), "DESCRIBE on the topic"))
 		}

@@ -261,7 +261,7 @@ func EndsRequest(kind endKind, partitions []PartitionID) *kmsg.ListOffsetsReques
 	case endStable:
 		isolation = 1 // read committed
 	}
-	req := offsetsRequest(partitions, func(PartitionID) int64 { return timestamp })
+	req := OffsetsRequest(partitions, func(PartitionID) int64 { return timestamp })
 	req.IsolationLevel = isolation
 	return req
 }
@@ -271,7 +271,7 @@ func EndsRequest(kind endKind, partitions []PartitionID) *kmsg.ListOffsetsReques
 // Partitions with errors are omitted. It requires DESCRIBE on the topics.
 func (cluster *Cluster) OffsetsAfter(ctx context.Context, leader int32, times map[PartitionID]int64) (map[PartitionID]kmsg.ListOffsetsResponseTopicPartition, error) {
 	partitions := slices.SortedFunc(maps.Keys(times), PartitionID.Compare)
-	resp, err := One[*kmsg.ListOffsetsResponse](ctx, cluster, leader, offsetsRequest(partitions, func(p PartitionID) int64 { return times[p] }))
+	resp, err := One[*kmsg.ListOffsetsResponse](ctx, cluster, leader, OffsetsRequest(partitions, func(p PartitionID) int64 { return times[p] }))
 	if err != nil {
 		return nil, err
 	}
@@ -286,7 +286,8 @@ func (cluster *Cluster) OffsetsAfter(ctx context.Context, leader int32, times ma
 	return found, nil
 }
 
-func offsetsRequest(partitions []PartitionID, timestamp func(PartitionID) int64) *kmsg.ListOffsetsRequest {
+// OffsetsRequest returns a request for the offset of each partition at its timestamp.
+func OffsetsRequest(partitions []PartitionID, timestamp func(PartitionID) int64) *kmsg.ListOffsetsRequest {
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.ReplicaID = -1
 	at := map[string]int{}

@@ -193,7 +193,7 @@ const (
 // there is none. It also accepts timestampStart and timestampEnd.
 func (l *LogReader) ListOffset(ctx context.Context, timestamp int64) (int64, error) {
 	id := PartitionID{Topic: OffsetsTopicName, Partition: l.Partition}
-	req := offsetsRequest([]PartitionID{id}, func(PartitionID) int64 { return timestamp })
+	req := OffsetsRequest([]PartitionID{id}, func(PartitionID) int64 { return timestamp })
 	resp, err := One[*kmsg.ListOffsetsResponse](ctx, l.Cluster, l.Node, req)
 	if err != nil {
 		return 0, err

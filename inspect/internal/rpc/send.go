@@ -64,7 +64,7 @@ func Any[R kmsg.Response](ctx context.Context, cluster *Cluster, build func() km
 		if !isBrokerSpecific(brokerErr) {
 			return As[R](resp, brokerErr)
 		}
-		if isUnreachable(brokerErr) {
+		if IsUnreachable(brokerErr) {
 			cause = brokerErr
 		}
 		if ctx.Err() != nil {
@@ -124,15 +124,15 @@ func (cluster *Cluster) refreshAddresses(err error) {
 // withCause attaches the connection error, if any, to a deadline error. The client retries
 // internally and drops that cause when the deadline expires.
 func withCause(err, cause error) error {
-	if !errors.Is(err, context.DeadlineExceeded) || !isUnreachable(cause) {
+	if !errors.Is(err, context.DeadlineExceeded) || !IsUnreachable(cause) {
 		return err
 	}
 	return exchange.Late{Err: err, Last: cause}
 }
 
-// isUnreachable reports whether err is a failed dial or a lost connection. A timeout on an
+// IsUnreachable reports whether err is a failed dial or a lost connection. A timeout on an
 // established connection is neither.
-func isUnreachable(err error) bool {
+func IsUnreachable(err error) bool {
 	if network, ok := errors.AsType[*net.OpError](err); ok {
 		return network.Op == "dial" || !network.Timeout()
 	}
