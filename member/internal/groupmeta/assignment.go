@@ -98,6 +98,10 @@ func DecodeAssignment(data []byte) (Assignment, error) {
 	for _, t := range decoded.Topics {
 		a.Partitions[t.Topic] = append(a.Partitions[t.Topic], t.Partitions...)
 	}
+	for topic, numbers := range a.Partitions {
+		slices.Sort(numbers)
+		a.Partitions[topic] = slices.Compact(numbers) // another client's leader may list a partition twice
+	}
 	a.Announcement = parseAnnouncement(decoded.UserData)
 	a.Foreign = decoded.Version != 0
 	return a, nil

@@ -28,6 +28,18 @@ func TestAssignmentsAreEncodedAsKmsgDoes(t *testing.T) {
 	}
 }
 
+// A member would otherwise start the partition twice, and commit none of its records.
+func TestAssignmentHasEachPartitionOnce(t *testing.T) {
+	wire := kmsg.ConsumerMemberAssignment{Topics: []kmsg.ConsumerMemberAssignmentTopic{
+		{Topic: "t", Partitions: []int32{2, 0, 2}},
+		{Topic: "t", Partitions: []int32{0, 1}},
+	}}
+	got, err := DecodeAssignment(wire.AppendTo(nil))
+	if want := map[string][]int32{"t": {0, 1, 2}}; err != nil || !reflect.DeepEqual(got.Partitions, want) {
+		t.Errorf("got %v and %v, want %v", got.Partitions, err, want)
+	}
+}
+
 func TestALongAnnouncedReasonIsTruncated(t *testing.T) {
 	got := parseAnnouncement(Announcement{Leader: "me", Reason: strings.Repeat("é", 1000)}.Encode())
 	if want := (Announcement{Leader: "me", Reason: strings.Repeat("é", maxAnnouncedReason/2) + " …"}); !reflect.DeepEqual(got, want) {
