@@ -113,8 +113,10 @@ type Member struct {
 // count toward [Config.Attempts]. It does so only once: if the context has
 // expired again, the two rules above apply. If the member itself has canceled
 // the call, it always redelivers the input that [Progress] has not marked. For a
-// record with its own Context, all this also applies if the argument of Produce
-// expires while kgo still looks for the topic.
+// record whose own Context is set and has not expired, all this also applies if
+// another deadline passes while kgo still looks for the topic, or waits for space
+// in its buffer. That can be the deadline of the Produce call, or of an earlier
+// record for the same topic.
 //
 // To produce records that are not a handler's output, use a context from
 // [Untracked], or the context of Lead. Close flushes all records.

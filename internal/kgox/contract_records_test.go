@@ -268,7 +268,11 @@ func TestKgoFailsARecordWithACanceledContextBeforePartitioning(t *testing.T) {
 		for _, own := range []context.Context{nil, t.Context()} {
 			hooked.Store(0)
 			began := time.Now()
-			err := client.ProduceSync(expired, &kgo.Record{Topic: "t", Context: own}).FirstErr()
+			r := &kgo.Record{Topic: "t", Context: own}
+			err := client.ProduceSync(expired, r).FirstErr()
+			if got, want := kgox.HasOwnContext(r), own != nil; got != want {
+				t.Errorf("got HasOwnContext %t, want %t", got, want)
+			}
 			if took := time.Since(began); err != context.DeadlineExceeded || took > 0 {
 				t.Errorf("got %#v after %s, want the context's own error at once", err, took)
 			}

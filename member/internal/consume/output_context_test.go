@@ -168,6 +168,33 @@ func TestExpiredOutputWithNothingLeftToRedeliverIsReported(t *testing.T) {
 	})
 }
 
+// detachingHook replaces the deadline of each record with its own.
+type detachingHook struct{ t *testing.T }
+
+func (h detachingHook) OnProduceRecordBuffered(r *kgo.Record) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context), time.Minute)
+	h.t.Cleanup(cancel)
+	r.Context = ctx
+}
+
+func TestExpiredOutputIsRedeliveredIfAHookHidesItsDeadline(t *testing.T) {
+	inWorld(t, 1, func(t *testing.T, w *world) {
+		var wasLate atomic.Bool
+		cfg := member.Config{Client: []kgo.Opt{kgo.WithHooks(detachingHook{t})}}
+		w.run(cfg, func(m *member.Member) member.Handler {
+			return member.Each(func(ctx context.Context, r *kgo.Record) error {
+				if !wasLate.Swap(true) {
+					ctx = expired(ctx)
+				}
+				m.Client().ProduceSync(ctx, outputFor(r))
+				return nil
+			})
+		})
+		time.Sleep(10 * time.Second)
+		w.wantOutput(1, 1)
+	})
+}
+
 func TestExpiredOutputOfOnFailurePostponesItsSkip(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
 		var client atomic.Pointer[kgo.Client]
@@ -208,6 +235,25 @@ func TestOutputWhoseDeadlinePassesDuringTheWriteIsLeftToTheHandler(t *testing.T)
 			})
 		})
 	}
+}
+
+// kgo fails all records that wait for a topic if the context of the first is canceled.
+func TestOutputThatFailsWithANeighborsDeadlineIsLeftToTheHandler(t *testing.T) {
+	inWorld(t, 1, func(t *testing.T, w *world) {
+		m := w.run(member.Config{}, func(m *member.Member) member.Handler {
+			return member.Each(func(ctx context.Context, r *kgo.Record) error {
+				w.note(r)
+				first, cancel := context.WithTimeout(member.Untracked(ctx), 100*time.Millisecond)
+				defer cancel()
+				m.Client().Produce(first, &kgo.Record{Topic: "missing"}, nil)
+				m.Client().ProduceSync(context.WithoutCancel(ctx), &kgo.Record{Topic: "missing"})
+				return nil
+			})
+		})
+		time.Sleep(time.Minute)
+		w.want(1, 0)
+		w.wantEvents(m, member.EventProduceFailed, 1)
+	})
 }
 
 // kgo fails a producer batch if the context of its first record is canceled.
