@@ -181,7 +181,10 @@ func (w progressWatch) checkEmptied(ctx context.Context, p *partition, expected 
 	p.mu.Lock()
 	consumed := p.offsets.position.Offset >= 0
 	p.mu.Unlock()
-	next := w.cfg.Starts.AfterEmptied(ctx, p.id, expected, log, consumed)
+	next, listed := w.cfg.Starts.AfterEmptied(ctx, p.id, expected, log, consumed)
+	if !listed {
+		return
+	}
 	if e, found := w.skipEmptied(p, expected, log, next); found {
 		w.consumer.emit(e)
 		w.cfg.Commits.Notify()

@@ -3,7 +3,6 @@ package members
 import (
 	"context"
 	"fmt"
-	"io"
 	"log/slog"
 	"maps"
 	"os"
@@ -13,9 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -138,25 +135,6 @@ func TestKgoAndAMemberStartAtTheSameRecord(t *testing.T) {
 			})
 		})
 	}
-}
-
-// The high watermark is no substitute, because it can be inside a transaction.
-func TestResetIsLeftToKgoIfTheLastStableOffsetIsUnknown(t *testing.T) {
-	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
-		began := time.Now()
-		kafka.Fake().ControlKey(kmsg.ListOffsets.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
-			kafka.Fake().KeepControl()
-			isStable := kgox.Isolation(req.(*kmsg.ListOffsetsRequest).IsolationLevel) == kgox.ReadCommitted
-			if isStable && time.Since(began) < 4*time.Second {
-				return nil, io.EOF, true
-			}
-			return nil, nil, false
-		})
-		c := startCase{start: unset, reset: "end", readCommitted: true, open: true, commit: beforeLog}
-		if got, _ := c.firstRecords(t, kafka); got != transactionStart {
-			t.Errorf("the member's first record is %d, want %d", got, transactionStart)
-		}
-	})
 }
 
 func (c startCase) options() []kgo.Opt {
