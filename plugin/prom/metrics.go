@@ -109,6 +109,7 @@ type Metrics struct {
 	current    member.State
 	began      int32 // the generation in which the current term began
 	assigned   int32
+	synced     bool // a classic member has had an assignment since it last joined
 	partitions int
 }
 
@@ -188,12 +189,16 @@ func (m *Metrics) Observe(e member.Event) {
 		for _, cause := range causesOf(e.Causes) {
 			m.rebalances.WithLabelValues(cause).Inc()
 		}
+	case member.EventJoining:
+		m.synced = false
 	case member.EventAssigned:
+		isRepeated := m.synced && e.Generation == m.assigned // see member.EventRevoked
+		m.synced = e.Protocol != ""
 		m.assigned, m.partitions = e.Generation, 0
 		for _, tp := range e.Assigned {
 			m.partitions += len(tp.Partitions)
 		}
-		if !e.Leader {
+		if !e.Leader && !isRepeated {
 			m.rebalances.WithLabelValues(follower).Inc()
 		}
 	case member.EventRevoked:

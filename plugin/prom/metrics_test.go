@@ -187,3 +187,31 @@ func TestHooksAlone(t *testing.T) {
 		awaitSeries(t, scraper, `groupkit_partitions_owned{group="g"} 2`, `groupkit_generation{group="g"} 7`, `groupkit_rebalances_total{cause="follower",group="g"} 1`, `groupkit_state{group="g",state="following"} 1`)
 	})
 }
+
+func TestRepeatedAssignmentIsNoRebalance(t *testing.T) {
+	joining := member.Event{Kind: member.EventJoining}
+	revoked := member.Event{Kind: member.EventRevoked}
+	classic := member.Event{Kind: member.EventAssigned, Generation: 3, Protocol: "range"}
+	serverSide := member.Event{Kind: member.EventAssigned, Generation: 3}
+	for name, c := range map[string]struct {
+		events []member.Event
+		want   string
+	}{
+		"repeated":               {[]member.Event{joining, classic, revoked, classic}, "1"},
+		"rejoined in one epoch":  {[]member.Event{joining, classic, revoked, joining, classic}, "2"},
+		"assigned by the broker": {[]member.Event{joining, serverSide, revoked, serverSide}, "2"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			kafkatest.InVirtualTime(t, func(t *testing.T) {
+				registry := prometheus.NewRegistry()
+				metrics := prom.New("g")
+				registry.MustRegister(metrics)
+				for _, e := range c.events {
+					metrics.Observe(e)
+				}
+				scraper := serve(t, promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
+				awaitSeries(t, scraper, `groupkit_rebalances_total{cause="follower",group="g"} `+c.want)
+			})
+		})
+	}
+}
