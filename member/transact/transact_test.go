@@ -501,3 +501,31 @@ func TestAMissingGroupACLEndsTheRun(t *testing.T) {
 		}
 	})
 }
+
+type spanKey struct{}
+
+// spanHook keeps the span of the last produced record.
+type spanHook struct{ span atomic.Pointer[string] }
+
+func (h *spanHook) OnProduceRecordBuffered(r *kgo.Record) {
+	span, _ := r.Context.Value(spanKey{}).(string)
+	h.span.Store(&span)
+}
+
+func TestHooksSeeTheContextOfOutputThatWasProducedBefore(t *testing.T) {
+	test(t, 1, func(t *testing.T, p *pipeline) {
+		p.CreateTopic("audit", 1)
+		p.send(1)
+		audit := p.client()
+		var hook spanHook
+		p.start(config(kgo.WithHooks(&hook)), func(ctx context.Context, _ *kgo.Record) ([]*kgo.Record, error) {
+			output := &kgo.Record{Topic: "audit"}
+			err := audit.ProduceSync(context.WithValue(ctx, spanKey{}, "own"), output).FirstErr()
+			output.Topic = "out"
+			return []*kgo.Record{output}, err
+		}).WaitCommitted()
+		if got := *hook.span.Load(); got != "own" {
+			t.Errorf("got the span %q, want that of the record's Context", got)
+		}
+	})
+}
