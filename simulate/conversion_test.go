@@ -132,17 +132,51 @@ func TestAConversionAfterAnInterruptedRebalanceStopsTheHandlersOfAWaitingOwner(t
 		slow := c.Host("b")
 		follower := slow.JoinPartitions(member.Config{}, Stateful{})
 		<-planning
-		slow.DelayJoins(20 * time.Second) // keeps the next rebalance waiting
-		third := c.Host("c").JoinPartitions(member.Config{}, Stateful{})
-		time.Sleep(5 * time.Second)
-
-		began := time.Now()
-		host.DelayJoins(10 * time.Second)
-		converter := c.Host("d").JoinPartitions(member.Config{GroupProtocol: member.ConsumerProtocol}, Stateful{})
-		time.Sleep(5 * time.Second)
-		c.handling.wantTakeover("a", "d", began)
+		third, converter := restartAndConvert(c, host, slow)
 		awaitOwned(t, 1, owner, follower, third, converter)
 	})
+}
+
+// The same holds for an owner that never saw the first attempt of the rebalance, because its JoinGroup response was lost.
+func TestAConversionAfterAnInterruptedRebalanceStopsTheHandlersOfAnOwnerThatMissedIt(t *testing.T) {
+	simulate(t, Setup{}, func(t *T, c *Cluster) {
+		host := c.Host("a")
+		owner := host.JoinPartitions(member.Config{}, Stateful{})
+		time.Sleep(10 * time.Second)
+		host.SetLatency(200*time.Millisecond, 0) // the follower gets its response first
+
+		syncing := make(chan struct{})
+		noteSyncing := sync.OnceFunc(func() { close(syncing) })
+		var cfg member.Config
+		cfg.OnEvent = func(e member.Event) {
+			if e.Kind == member.EventSyncing {
+				noteSyncing()
+			}
+		}
+		slow := c.Host("b")
+		follower := slow.JoinPartitions(cfg, Stateful{})
+		<-syncing
+		host.DelayJoins(2 * time.Second)
+		host.Break()
+		host.SetLatency(roundTrip, 0)
+		third, converter := restartAndConvert(c, host, slow)
+		awaitOwned(t, 1, owner, follower, third, converter)
+	})
+}
+
+// restartAndConvert restarts the current rebalance with a third member, and then adds a KIP-848 member. It checks that
+// the handlers on host "a" have stopped when that member takes over.
+func restartAndConvert(c *Cluster, host, slow *Host) (third, converter *Member) {
+	slow.DelayJoins(20 * time.Second) // keeps the next rebalance waiting
+	third = c.Host("c").JoinPartitions(member.Config{}, Stateful{})
+	time.Sleep(5 * time.Second)
+
+	began := time.Now()
+	host.DelayJoins(10 * time.Second)
+	converter = c.Host("d").JoinPartitions(member.Config{GroupProtocol: member.ConsumerProtocol}, Stateful{})
+	time.Sleep(5 * time.Second)
+	c.handling.wantTakeover("a", "d", began)
+	return third, converter
 }
 
 // A group with server-side assignment starts a timer when it tells a classic member to rejoin. The timer survives a

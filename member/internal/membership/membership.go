@@ -45,7 +45,9 @@ type State struct {
 	Synced   Identity // of the last one that succeeded; a failover can discard a later generation
 	Highest  int32    // the highest generation that was ever synced
 
-	wasConverted bool // at any time since the last SyncGroup response
+	// Both cover the time since the last SyncGroup response.
+	wasConverted  bool
+	mayHaveJoined bool // a later generation, even if the JoinGroup response was lost or cut off
 }
 
 // MayBeReadmitted reports whether the coordinator may have evicted the member before it let it join this
@@ -60,9 +62,12 @@ func (s State) MayBeReadmitted(generation int32) bool {
 // ConversionMayFreePartitions reports whether the coordinator's stored assignment may lack partitions that a
 // rejoining member owns. A conversion to KIP-848 gives those to other members at once.
 //
-// After a failed SyncGroup, the coordinator has an assignment that the member never saw, or has cleared all
+// After a failed or missed SyncGroup, the coordinator has an assignment that the member never saw, or has cleared all
 // assignments. After a conversion back to the classic protocol, it has the broker's target assignment.
-func (s State) ConversionMayFreePartitions() bool { return s.Syncing != s.Synced || s.wasConverted }
+func (s State) ConversionMayFreePartitions() bool {
+	syncFailed := s.Syncing != s.Synced
+	return syncFailed || s.mayHaveJoined || s.wasConverted
+}
 
 // AssignedByBroker reports whether a classic member's last JoinGroup response named no leader.
 func (s State) AssignedByBroker() bool { return s.Protocol != Consumer && s.JoinedAs == Converted }
@@ -139,8 +144,12 @@ func (t *Tracker) EndJoin(serverSide bool) {
 	t.update(func(s *State) {
 		s.setGroupType(serverSide)
 		s.JoinedAs = s.Protocol
+		s.mayHaveJoined = true
 	})
 }
+
+// LoseJoin records a JoinGroup request that got no response.
+func (t *Tracker) LoseJoin() { t.update(func(s *State) { s.mayHaveJoined = true }) }
 
 // BeginSync records a SyncGroup request.
 func (t *Tracker) BeginSync(as Identity) { t.update(func(s *State) { s.Syncing = as }) }
@@ -153,6 +162,7 @@ func (t *Tracker) EndSync() (downgraded bool) {
 		wasRebalancing := s.Syncing.Generation > s.Synced.Generation+1
 		downgraded = s.wasConverted && s.JoinedAs == Classic && wasRebalancing
 		s.wasConverted = s.JoinedAs == Converted
+		s.mayHaveJoined = false
 		s.Phase = Revoking
 		s.Synced = s.Syncing
 		s.Highest = max(s.Highest, s.Synced.Generation)

@@ -52,6 +52,9 @@ func TestConversionMayFreePartitionsUnlessALeaderHasAssignedThem(t *testing.T) {
 		{"an assignment by the broker", func() { rebalance(&tracker, 4, true) }, true},
 		{"the return to classic", func() { tracker.SetGroupType(false) }, true},
 		{"the rebalance after it", func() { rebalance(&tracker, 5, false) }, false},
+		{"a lost JoinGroup response", tracker.LoseJoin, true},
+		{"the repeated JoinGroup and its SyncGroup", func() { rebalance(&tracker, 6, false) }, false},
+		{"a JoinGroup response that was cut off after its header", func() { tracker.EndJoin(false) }, true},
 	} {
 		step.change()
 		if got := tracker.State().ConversionMayFreePartitions(); got != step.want {
