@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"context"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -131,21 +132,15 @@ func TestALeaderRechecksACountThatItCouldNotGet(t *testing.T) {
 func TestALeaderAcceptsThatATopicWasRecreatedSmaller(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
-		admin := kadm.NewClient(cluster.NewClient(t))
-		create := func(partitions int32) {
-			if _, err := admin.CreateTopic(t.Context(), partitions, 1, nil, "u"); err != nil {
-				t.Fatal(err)
-			}
-		}
-		create(6)
+		createTopicU(t, cluster, 6)
 		leader := startMember(t, cluster, member.HooksConfig{})
 		eventually(t, "the first member leads", leader.hooks.Leading)
 		follower := startMember(t, cluster, member.HooksConfig{}, kgo.ConsumeTopics("u"))
 		eventually(t, "the follower has 6 partitions", func() bool { return partitionsOf(follower) == 6 })
-		if _, err := admin.DeleteTopic(t.Context(), "u"); err != nil {
+		if err := cluster.DeleteTopic("u"); err != nil {
 			t.Fatal(err)
 		}
-		create(2)
+		createTopicU(t, cluster, 2)
 		leader.hooks.Replan("test")
 		time.Sleep(30 * time.Second)
 		if got := partitionsOf(follower); got != 2 {
@@ -157,4 +152,83 @@ func TestALeaderAcceptsThatATopicWasRecreatedSmaller(t *testing.T) {
 			t.Errorf("got %d partitions after %d more rebalances, want 2 after at most 1", partitionsOf(follower), got)
 		}
 	})
+}
+
+// No fetch reports the deletion, so kgo keeps the old partition count and sees no growth when the topic returns.
+func TestALeaderAssignsADeletedTopicWhenItReturns(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		cluster := fakeCluster(t, 1)
+		createTopicU(t, cluster, 2)
+		var book ledger
+		r := startRun(t, cluster, func(cfg *member.Config) { cfg.Topics = []string{"t", "u"} }, func(_ context.Context, records []*kgo.Record) error {
+			book.add(records)
+			return nil
+		}, rareFetches)
+		owns := func(partitions int) func() bool {
+			return func() bool { return r.Health().Owned == partitions }
+		}
+		eventually(t, "the member owns both topics", owns(3))
+
+		r.Client().PauseFetchTopics("u")
+		time.Sleep(10 * time.Second) // for the fetch in flight
+		if err := cluster.DeleteTopic("u"); err != nil {
+			t.Fatal(err)
+		}
+		r.Replan("test")
+		eventually(t, "the deleted topic is revoked", owns(1))
+		r.Client().ResumeFetchTopics("u")
+		time.Sleep(10 * time.Second) // for the cooperative rebalance
+		before := len(r.all(member.EventAssigned))
+		time.Sleep(2 * time.Minute)
+		if got := len(r.all(member.EventAssigned)) - before; got != 0 {
+			t.Errorf("got %d rebalances while the topic was missing, want 0", got)
+		}
+
+		createTopicU(t, cluster, 2)
+		if err := cluster.NewClient(t).ProduceSync(t.Context(), &kgo.Record{Topic: "u", Value: []byte("new")}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, "the new topic's record is handled", func() bool { return book.Distinct() == 1 })
+	})
+}
+
+// kgo does not watch another member's topic if it was missing in the leader's first rebalance.
+func TestANewLeaderAssignsAnotherMembersTopicWhenItReturns(t *testing.T) {
+	// The coordinator may also elect the subscriber.
+	for tries, elected := 0, false; !elected && !t.Failed(); tries++ {
+		if tries == 100 {
+			t.Fatal("got the subscriber as the leader every time, want the other member")
+		}
+		kafkatest.InVirtualTime(t, func(t *testing.T) {
+			cluster := fakeCluster(t, 1)
+			createTopicU(t, cluster, 2)
+			first := startMember(t, cluster, member.HooksConfig{})
+			eventually(t, "the first member leads", first.hooks.Leading)
+			successor := startMember(t, cluster, member.HooksConfig{})
+			time.Sleep(5 * time.Second)
+			subscriber := startMember(t, cluster, member.HooksConfig{}, kgo.ConsumeTopics("u"))
+			eventually(t, "the subscriber has 2 partitions", func() bool { return partitionsOf(subscriber) == 2 })
+
+			if err := cluster.DeleteTopic("u"); err != nil {
+				t.Fatal(err)
+			}
+			first.hooks.Replan("test")
+			eventually(t, "the deleted topic is revoked", func() bool { return partitionsOf(subscriber) == 0 })
+			time.Sleep(5 * time.Second)
+			first.close()
+			eventually(t, "another member leads", func() bool { return successor.hooks.Leading() || subscriber.hooks.Leading() })
+			elected = successor.hooks.Leading()
+			time.Sleep(time.Minute)
+
+			createTopicU(t, cluster, 2)
+			eventually(t, "the subscriber has the new partitions", func() bool { return partitionsOf(subscriber) == 2 })
+		})
+	}
+}
+
+func createTopicU(t *testing.T, cluster *kafkatest.Cluster, partitions int32) {
+	t.Helper()
+	if err := cluster.CreateTopic("u", partitions, nil); err != nil {
+		t.Fatal(err)
+	}
 }

@@ -22,6 +22,9 @@ import (
 // expected means either that, or that the topic was deleted or recreated, and only time tells which.
 // Until then the leader assigns the expected count: a partition that does not exist costs little, and
 // a partition without an owner is not consumed.
+//
+// kgo triggers a rebalance when a topic outgrows its cached count. It keeps that count if the topic is deleted,
+// and caches none for another member's missing topic. The leader therefore watches such topics itself.
 
 const (
 	// maxCountsWait bounds how long a Metadata request delays a rebalance.
@@ -29,6 +32,9 @@ const (
 
 	// recheckInterval is the time between Metadata requests while a count is unconfirmed, and their timeout.
 	recheckInterval = 3 * time.Second
+
+	// watchInterval is the time between Metadata requests for watched topics, while all counts are confirmed.
+	watchInterval = 30 * time.Second
 
 	// A lower count is accepted after this many responses in a row, over at least this time. Metadata
 	// requests go to the brokers in turn.
@@ -189,39 +195,53 @@ func (r *Rebalance) currentCounts(cached map[string]int32) map[string]int32 {
 	reported := requestCounts(ch.Client().Context(), ch, slices.Collect(maps.Keys(expected)), wait)
 	var counts map[string]int32
 	counts, r.unconfirmed = p.counts.update(expected, reported)
+	r.watched = make(map[string]int32)
+	for topic, count := range counts {
+		cachedCount, isCached := cached[topic]
+		if !isCached || count < cachedCount {
+			r.watched[topic] = expected[topic]
+		}
+	}
 	return counts
 }
 
-// HasUnconfirmedCounts reports whether the leader should call RecheckCounts.
-func (r *Rebalance) HasUnconfirmedCounts() bool { return len(r.unconfirmed) > 0 }
+// HasUnconfirmedCounts reports whether the leader should call RecheckCounts. A watched topic's count is never final.
+func (r *Rebalance) HasUnconfirmedCounts() bool { return len(r.unconfirmed)+len(r.watched) > 0 }
 
-// RecheckCounts requests the unconfirmed partition counts until they are confirmed, ctx is canceled or
-// current returns false. It reports whether a count differs from the one that was assigned.
+// RecheckCounts requests the partition counts of unconfirmed and watched topics until none is left, ctx is
+// canceled or current returns false. It reports whether a count differs from the one that was assigned.
 func (r *Rebalance) RecheckCounts(ctx context.Context, current func() bool) (changed bool) {
 	ch := r.in.Channel
 	assigned := make(map[string]int32, len(r.group.Topics))
 	for _, t := range r.group.Topics {
 		assigned[t.Name] = t.Partitions
 	}
-	topics := r.unconfirmed
-	for len(topics) > 0 {
-		if !xtime.Sleep(ctx, recheckInterval) {
+	unconfirmed := r.unconfirmed
+	for len(unconfirmed)+len(r.watched) > 0 {
+		interval := recheckInterval
+		if len(unconfirmed) == 0 {
+			interval = watchInterval
+		}
+		if !xtime.Sleep(ctx, interval) {
 			return false
 		}
 		clientClosed := ch.Client().Context().Err() != nil
 		if clientClosed || !current() {
 			return false
 		}
-		expected := make(map[string]int32, len(topics))
-		for _, topic := range topics {
+		expected := make(map[string]int32, len(unconfirmed)+len(r.watched))
+		for _, topic := range unconfirmed {
 			expected[topic] = assigned[topic]
 		}
-		reported := requestCounts(ctx, ch, topics, recheckInterval)
-		counts, unconfirmed := r.planner.counts.update(expected, reported)
-		if !maps.Equal(counts, expected) {
-			return true
+		maps.Copy(expected, r.watched) // as in the rebalance, so that refuted counts stay refuted
+		reported := requestCounts(ctx, ch, slices.Collect(maps.Keys(expected)), recheckInterval)
+		var counts map[string]int32
+		counts, unconfirmed = r.planner.counts.update(expected, reported)
+		for topic, count := range counts {
+			if count != assigned[topic] {
+				return true
+			}
 		}
-		topics = unconfirmed
 	}
 	return false
 }

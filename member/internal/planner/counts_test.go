@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -116,6 +117,33 @@ func TestTheLeaderAssignsTheHigherCountUntilBrokersConfirmAnother(t *testing.T) 
 			})
 		})
 	}
+}
+
+// The client has cached 4 partitions, so it would trigger no rebalance for a growth from 2 to 3.
+func TestALeaderRechecksACountBelowTheCachedOne(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		l, kafka := onCluster(t, Config{}, 2)
+		recheckFor := func(limit time.Duration) (changed bool) {
+			began := time.Now()
+			current := func() bool { return time.Since(began) <= limit }
+			return l.adopted.HasUnconfirmedCounts() && l.adopted.RecheckCounts(t.Context(), current)
+		}
+		wantCount(t, l.rebalance(4, l.member("me")), 4)
+		recheckFor(time.Minute)
+		wantCount(t, l.rebalance(4, l.member("me")), 2)
+		if recheckFor(10 * time.Minute) {
+			t.Error("got a changed count for an unchanged topic, want none")
+		}
+		wantCount(t, l.rebalance(4, l.member("me")), 2)
+
+		if _, err := kadm.NewClient(kafka.NewClient(t)).UpdatePartitions(t.Context(), 3, "t"); err != nil {
+			t.Fatal(err)
+		}
+		if !recheckFor(watchInterval) {
+			t.Errorf("got no changed count within %s after the topic grew, want one", watchInterval)
+		}
+		wantCount(t, l.rebalance(4, l.member("me")), 3)
+	})
 }
 
 func TestALeaderRemembersACountUntilAnotherMemberLeads(t *testing.T) {

@@ -77,8 +77,9 @@ type Rebalance struct {
 	rejected    assign.Assignment // the proposal, if OnPlan vetoed it or failed
 	sent        assign.Plan       // target without the withheld partitions
 	encoded     groupmeta.Assignments
-	sentAt      time.Time // just before SyncGroup
-	unconfirmed []string  // topics whose partition count no broker confirmed
+	sentAt      time.Time        // just before SyncGroup
+	unconfirmed []string         // topics whose partition count no broker confirmed
+	watched     map[string]int32 // the expected counts of topics whose growth kgo may not notice
 
 	unweighted  bool  // target was computed without weights, because they were unavailable
 	failure     error // see Failure
