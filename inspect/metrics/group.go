@@ -45,6 +45,7 @@ type group struct {
 	searched                 bool // the log was searched for the generation
 	rebalances, joined, left int
 	rebalancedAt             time.Time
+	changedAt                time.Time // when the last event of a state change or rebalance arrived
 
 	// Set from diagnoses. explained is the value of rebalances at the last
 	// diagnosis, and unexplainedSince is the time of the first rebalance after
@@ -112,7 +113,7 @@ func (e *Exporter) applyPoll(at time.Time, answer inspect.Answer[[]inspect.Group
 		switch code := about[name]; {
 		case seen[name]:
 		case code == inspect.CodeGroupNotFound:
-			e.applyNotFound(g)
+			e.applyNotFound(g, at)
 		case code != "":
 			g.failed = code
 		case general != "":
@@ -258,6 +259,7 @@ func reasonFor(found inspect.Group, ofTopics map[string]inspect.Code, problems [
 
 // applyGeneration counts a rebalance and its membership changes.
 func (g *group) applyGeneration(change *watch.GenerationChange, at time.Time) {
+	g.changedAt = time.Now()
 	g.joined += len(change.Joined)
 	g.left += len(change.Left)
 	if change.To != nil {
