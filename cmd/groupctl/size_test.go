@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -30,6 +31,7 @@ func TestTenTimesTheMembersTakeTenTimesTheWork(t *testing.T) {
 					fake := cluster{kafkatest.NewCluster(t, crowd.Seed(), kfake.SeedTopics(50, "__consumer_offsets"))}
 					crowd.Serve(t, fake.Cluster)
 					kafkatest.WriteLog(t, fake.Cluster, inspect.OffsetsPartition("group-0", 50), history(members)...)
+					time.Sleep(time.Second) // or the history and the first poll have the same time, and either order
 					work.During(func() {
 						result := fake.run(t, args...)
 						result.wantCode(exit.OK)

@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"os/exec"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect/metrics"
 	"github.com/groupkit/groupkit/integration/cluster"
@@ -41,7 +43,8 @@ func TestExporterFollowsAGroupUntilItIsDead(t *testing.T) {
 	write(10)
 	join := func(options ...kgo.Opt) (stop func()) {
 		client := harness.NewClient(t, c, append(options, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.SessionTimeout(6*time.Second), kgo.Balancers(kgo.RangeBalancer()),
-			kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.AutoCommitInterval(500*time.Millisecond))...)
+			kgo.HeartbeatInterval(500*time.Millisecond), kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()),
+			kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.AutoCommitInterval(500*time.Millisecond))...)
 		ctx, cancel := context.WithCancel(context.Background())
 		polled := make(chan struct{})
 		go func() {
@@ -54,7 +57,8 @@ func TestExporterFollowsAGroupUntilItIsDead(t *testing.T) {
 		return func() { cancel(); <-polled; client.Close() }
 	}
 
-	exporter := metrics.New(harness.NewClient(t, c), metrics.Options{Groups: []string{group}, Rate: 20, Every: time.Second})
+	fetches := &fetchCounter{}
+	exporter := metrics.New(harness.NewClient(t, c, kgo.WithHooks(fetches)), metrics.Options{Groups: []string{group}, Rate: 20, Every: time.Second})
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- exporter.Run(ctx) }()
@@ -73,8 +77,15 @@ func TestExporterFollowsAGroupUntilItIsDead(t *testing.T) {
 		})
 	}
 	has("look_failed", `,reason="GROUP_NOT_FOUND"`, 1)
+	// Members in the exporter's first snapshot of a group do not count as joined. No metric shows that
+	// snapshot, but a fetch of __consumer_offsets follows each attempt to take it. One attempt may fail.
+	harness.Eventually(t, "the exporter follows __consumer_offsets", func() (bool, string) {
+		sent := fetches.Load()
+		return sent >= 2, fmt.Sprintf("%d fetches", sent)
+	})
 	stopStatic := join(kgo.InstanceID("one"))
 	has("members", "", 1)
+	has("generation", "", 1)
 	stopOther := join()
 	has("members", "", 2)
 	has("generation", "", 2)
@@ -99,6 +110,16 @@ func TestExporterFollowsAGroupUntilItIsDead(t *testing.T) {
 	check.Stdin = bytes.NewReader(exporter.Text())
 	if out, err := check.CombinedOutput(); err != nil {
 		t.Errorf("promtool check metrics: %v\n%s", err, out)
+	}
+}
+
+// fetchCounter counts a client's Fetch requests.
+type fetchCounter struct{ atomic.Int64 }
+
+// OnBrokerWrite implements kgo.HookBrokerWrite.
+func (f *fetchCounter) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if key == int16(kmsg.Fetch) {
+		f.Add(1)
 	}
 }
 
