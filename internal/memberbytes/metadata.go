@@ -20,8 +20,16 @@ func OffsetMetadataOf(text *string) OffsetMetadata {
 	return OffsetMetadata(*text)
 }
 
-// keys lists all entries. Every key must sort between fence and partitions, because released versions sort
-// the entries in a reset, and then take all text before fence for the writer, and all after partitions for the count.
+// keys lists all entries. A new key must follow these rules:
+//
+//   - Its name is lowercase letters, and sorts alphabetically between fence and partitions, unlike epoch or rack.
+//     Released versions sort the entries in a reset, and then take all text before fence for the writer, and all
+//     after partitions for the count.
+//   - It occurs at most once, and its value has no spaces. Escape users' text.
+//   - Restore copies it to other offsets and to other members' metadata. An entry about one offset or one writer
+//     must therefore name it, as markers names its offset, or needs a case in Restore, like load.
+//   - It counts toward the brokers' offset.metadata.max.bytes, and members drop only load and meter if a commit
+//     is too large. Update the required size in docs/reference/compatibility.md.
 var keys = struct{ fence, id, load, markers, meter, moved, owner, partitions string }{
 	fence:      entryPrefix + "fence=",
 	id:         entryPrefix + "id=",
