@@ -21,6 +21,9 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
+// abandonedFor is how long a ListPartitionReassignments request can outlive its caller: kgox's minOverdueAfter.
+const abandonedFor = 5 * time.Second
+
 // A service embeds the inspector, and passes on the contexts of its own clients. Its cluster has ZooKeeper.
 type service struct {
 	t         *testing.T
@@ -30,6 +33,7 @@ type service struct {
 	zooKeeper *kafkatest.ZooKeeper
 	client    *kgo.Client
 	reused    []*inspect.Inspector // empty if each call has its own Inspector
+	servedAt  time.Time            // when the last call of serve returned
 }
 
 // inRandomService runs test with a service that has made no call yet.
@@ -80,6 +84,7 @@ func (s *service) stopZooKeeperSoon(outage time.Duration) time.Time {
 
 // serve starts up to 40 overlapping calls within the given time, and waits for them.
 func (s *service) serve(within time.Duration) {
+	defer func() { s.servedAt = time.Now() }()
 	end := time.Now().Add(within)
 	longestTimeout := s.between(300*time.Millisecond, 30*time.Second)
 	patience := s.between(200*time.Millisecond, 5*time.Minute)
@@ -124,8 +129,10 @@ func (s *service) wantReturnOnTime(call func(context.Context), timeout, cancelAf
 	}
 }
 
-// awaitResponses lets the brokers serve the requests that are waiting: at most one for each Inspector.
+// awaitResponses lets the brokers serve the requests that are waiting: at most one for each Inspector. It first lets
+// abandoned requests end, because kgo retries them, and their cancellation closes the connection for configs.
 func (s *service) awaitResponses() {
+	time.Sleep(time.Until(s.servedAt.Add(abandonedFor)))
 	waiting := cmp.Or(len(s.reused), s.zooKeeper.Counts().Requests[kmsg.DescribeConfigs])
 	time.Sleep(time.Duration(waiting)*s.zooKeeper.AccessTime + s.roundTrip)
 }
