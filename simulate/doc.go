@@ -209,6 +209,9 @@
 // fails by chance. Scenarios use the ordinary runtime. Reproducing a run needs the same code, command, and
 // versions of Go and Java. Two runs are identical if their output lines end in the same log hash.
 //
+// The seed does not determine addresses, so ranging over a map with more than eight pointer keys makes a run depend on
+// the size of its environment. To detect that, add some variables to the command, and compare the hashes.
+//
 // # Limits
 //
 // A sync.Mutex that is held during a request stops virtual time once another goroutine waits for it, and the
