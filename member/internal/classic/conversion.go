@@ -207,7 +207,8 @@ func (g *Group) dropLeftovers(assigned map[string][]int32) bool {
 		return false
 	}
 	if id, _ := client.GroupMetadata(); s.Instance != "" && id != trusted {
-		return false // a restarted static member gets its own partitions back; see ensureLeader
+		// A restarted static member gets its own partitions back; see ensureLeader. An evicted one also has a new ID.
+		return false
 	}
 	ctx, cancel := context.WithTimeout(g.ctx, s.Session/3)
 	defer cancel()
