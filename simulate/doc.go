@@ -209,8 +209,9 @@
 // fails by chance. Scenarios use the ordinary runtime. Reproducing a run needs the same code, command, and
 // versions of Go and Java. Two runs are identical if their output lines end in the same log hash.
 //
-// The seed does not determine addresses, so ranging over a map with more than eight pointer keys makes a run depend on
-// the size of its environment. To detect that, add some variables to the command, and compare the hashes.
+// The seed does not determine addresses, so ranging over a map that has ever had room for more than eight pointer keys
+// makes a run depend on the size of its environment. To detect that, add some variables to the command, and compare
+// the hashes.
 //
 // # Limits
 //
