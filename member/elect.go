@@ -7,8 +7,6 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/member/internal/ballot"
@@ -54,9 +52,8 @@ func Elect(name string, cfg ElectionConfig) (*Election, error) {
 		return nil, err
 	}
 	emitter := newEmitter(events.Config{Name: "election", Logger: cfg.Logger}, cfg.OnEvent)
-	watch := newContextWatch(cfg.Client, emitter)
 	e, err := election.Start(election.Config{
-		Client:        append(slices.Clone(cfg.Client), kgo.WithHooks(watch)),
+		Client:        cfg.Client,
 		Settings:      kgox.Settings{Group: name, Session: cfg.SessionTimeout, Rebalance: cfg.RebalanceTimeout, Heartbeat: cfg.HeartbeatInterval},
 		Candidate:     ballot.Candidate{Standing: !cfg.Observer, Priority: cfg.Priority, TakesOver: !cfg.NoTakeover, Payload: slices.Clone(cfg.Payload)},
 		TakeoverDelay: cfg.TakeoverDelay, StepDownAfter: cfg.StepDownAfter, Lead: leadFunc(cfg.Lead), Events: emitter, Panicked: panicked,
@@ -171,11 +168,8 @@ func (e *Election) SetPayload(payload []byte) error {
 // Lead and waits for it to return. Another candidate then takes over
 // immediately.
 //
-// If ctx is canceled first, Close returns an error and continues in the
-// background. No other candidate can lead until Lead has returned. Close may be
-// called more than once.
-//
-// Do not pass the context that a signal has canceled; pass context.Background(),
-// or a new timeout. Otherwise Close logs a warning and returns at once. If the
-// process then exits before it has left, a failover waits for the session timeout.
+// If ctx is canceled while Close waits, Close returns an error and continues in
+// the background. A ctx that is already canceled, such as that of a signal, does
+// not shorten the wait: Close then waits for up to the session timeout. No other
+// candidate can lead until Lead has returned. Close may be called more than once.
 func (e *Election) Close(ctx context.Context) error { return e.election.Close(ctx) }

@@ -104,7 +104,7 @@ func (c *consumer) run(ctx context.Context) error {
 	return err
 }
 
-// updateTopics looks up the topics' IDs, which member.TopicID provides only to a partition's handler.
+// updateTopics looks up the topics' IDs, which member.TopicID provides only to handlers.
 func (c *consumer) updateTopics(ctx context.Context) {
 	request, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()

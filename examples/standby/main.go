@@ -123,7 +123,6 @@ func newConfig(group string, topics []string, logger *slog.Logger) member.Config
 		},
 		Client: []kgo.Opt{
 			kgo.SessionTimeout(20 * time.Second), // see docs/start/production-checklist.md before you lower it
-			kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		},
 	}
 }

@@ -252,37 +252,6 @@ type partitionedCounter struct{ atomic.Int32 }
 
 func (c *partitionedCounter) OnProduceRecordPartitioned(*kgo.Record, int32) { c.Add(1) }
 
-// Relied on by consume.outputContext.failedAtOnce.
-func TestKgoFailsARecordWithACanceledContextBeforePartitioning(t *testing.T) {
-	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
-		var hooked atomic.Int32
-		var partitioned partitionedCounter
-		count := func(*kgo.Record) { hooked.Add(1) }
-		client := cluster.NewClient(t, kgo.WithHooks(produceHooks{count, count}, &partitioned))
-		if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: "t"}).FirstErr(); err != nil || partitioned.Load() != 1 {
-			t.Fatalf("got %v and %d partitioned records, want nil and 1", err, partitioned.Load())
-		}
-
-		expired, cancel := context.WithTimeout(t.Context(), 0)
-		defer cancel()
-		for _, own := range []context.Context{nil, t.Context()} {
-			hooked.Store(0)
-			began := time.Now()
-			r := &kgo.Record{Topic: "t", Context: own}
-			err := client.ProduceSync(expired, r).FirstErr()
-			if got, want := kgox.HasOwnContext(r), own != nil; got != want {
-				t.Errorf("got HasOwnContext %t, want %t", got, want)
-			}
-			if took := time.Since(began); err != context.DeadlineExceeded || took > 0 {
-				t.Errorf("got %#v after %s, want the context's own error at once", err, took)
-			}
-			if hooked.Load() != 2 || partitioned.Load() != 1 {
-				t.Errorf("got %d calls of the buffer hooks and %d partitioned records, want 2 and still 1", hooked.Load(), partitioned.Load())
-			}
-		}
-	})
-}
-
 // keyCounter counts the values that are requested from it.
 type keyCounter struct {
 	context.Context

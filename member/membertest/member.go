@@ -14,9 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/retry"
+	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // A Member is a running member that records its handler calls and events. Its
@@ -33,6 +35,7 @@ type Member struct {
 	err   error // what RunUntil returned; read after done is closed
 
 	crashed atomic.Bool
+	errRead atomic.Bool // Wait has returned err
 
 	mu     sync.Mutex
 	calls  []Call
@@ -120,6 +123,9 @@ func (k *Kafka) start(cfg member.Config, run func(context.Context, *Member) erro
 	}()
 	k.t.Cleanup(func() {
 		k.t.Helper()
+		if xsync.Closed(m.done) && m.err != nil && !m.errRead.Load() {
+			k.t.Errorf("membertest: a member of group %q has stopped; if the test expects that, get the error from Wait or Stop: %v", m.cfg.Group, m.err)
+		}
 		_ = m.Stop()
 		m.reportFallbacks()
 	})
@@ -129,9 +135,9 @@ func (k *Kafka) start(cfg member.Config, run func(context.Context, *Member) erro
 // reportFallbacks reports each cause once, whichever logger the member has.
 func (m *Member) reportFallbacks() {
 	m.kafka.t.Helper()
-	report := m.kafka.t.Logf
-	if m.kafka.failOnFallback {
-		report = m.kafka.t.Errorf
+	report := m.kafka.t.Errorf
+	if m.kafka.allowsFallback {
+		report = m.kafka.t.Logf
 	}
 	reported := map[string]bool{}
 	for _, e := range m.Events() {
@@ -155,6 +161,7 @@ func (m *Member) Stop() error {
 // handled, and returns its error.
 func (m *Member) Wait() error {
 	<-m.done
+	m.errRead.Store(true)
 	return m.err
 }
 
@@ -189,7 +196,7 @@ const maxCommitWait = time.Hour
 // WaitCommitted blocks until the group has committed every record in the
 // member's topics. It does not matter which member of the group handled a
 // record. WaitCommitted returns early if this member stops, and fails the test
-// after an hour of virtual time.
+// after an hour of virtual time, also if one of the topics still does not exist.
 //
 // With kgo.ConsumeRegex, it waits for all matching topics, even those that the
 // member has not discovered yet.
@@ -242,12 +249,29 @@ func (m *Member) subscribed() ([]string, error) {
 	return topics, nil
 }
 
+// absent describes the subscribed topics that do not exist.
+func (m *Member) absent(subscribed []string) (problems []string) {
+	if m.kafka.allowsMissingTopics {
+		return nil
+	}
+	if kgox.Value[bool](m.Client(), kgo.ConsumeRegex) && len(subscribed) == 0 {
+		return []string{fmt.Sprintf("no topic matches %q", m.cfg.Topics)}
+	}
+	for _, topic := range subscribed {
+		if m.kafka.cluster.TopicInfo(topic) == nil {
+			problems = append(problems, fmt.Sprintf("topic %q does not exist", topic))
+		}
+	}
+	return problems
+}
+
 // uncommitted lists the partitions of the member's topics that have uncommitted records.
 func (m *Member) uncommitted() (missing []string) {
 	topics, err := m.subscribed()
 	if err != nil {
 		return []string{fmt.Sprintf("the topics cannot be listed (%v)", err)}
 	}
+	missing = m.absent(topics)
 	for _, p := range m.Partitions() {
 		if !slices.Contains(topics, p.Topic) {
 			topics = append(topics, p.Topic)

@@ -82,7 +82,7 @@ func TestRestartSampleFindsLostRecords(t *testing.T) {
 		}, false},
 		"correct loop":                {looping(func(_ context.Context, err error) (bool, error) { return true, err }), false},
 		"stops for the outer context": {looping(func(outer context.Context, err error) (bool, error) { return outer.Err() == nil, err }), true},
-		"marks failed records":        {looping(func(context.Context, error) (bool, error) { return true, nil }), true},
+		"marks canceled records":      {looping(func(context.Context, error) (bool, error) { return true, nil }), false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {

@@ -2,11 +2,14 @@ package released
 
 import (
 	"context"
-	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/member"
 )
@@ -40,12 +43,38 @@ func TestClientOutputThatFailsAfterTheCallFailsItsInput(t *testing.T) {
 	})
 }
 
-func TestClientOutputThatFailsDuringTheCallIsLeftToTheHandler(t *testing.T) {
+func TestClientOutputThatFailsDuringTheCallFailsItsInput(t *testing.T) {
+	for name, with := range map[string]func(context.Context) context.Context{
+		"the handler's context": func(ctx context.Context) context.Context { return ctx },
+		"another context":       func(context.Context) context.Context { return context.Background() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, 1, func(w *world) {
+				w.produce(100)
+				w.kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: "out", Err: kerr.TopicAuthorizationFailed, Count: -1})
+				m := w.startWith(member.Config{}, func(m *member.Member) member.Handler {
+					return member.Each(func(ctx context.Context, r *kgo.Record) error {
+						m.Client().Produce(with(ctx), output(r), nil)
+						time.Sleep(50 * time.Millisecond)
+						return nil
+					})
+				})
+				time.Sleep(2 * time.Minute)
+				w.want(outcome{})
+				if health := m.Health().String(); !strings.Contains(health, `"out"`) || !strings.Contains(health, "Untracked") {
+					w.Errorf("got the health %q, want one that names the topic and Untracked", health)
+				}
+			})
+		})
+	}
+}
+
+func TestClientOutputThatIsUntrackedIsLeftToTheHandler(t *testing.T) {
 	run(t, 1, func(w *world) {
 		w.produce(100)
 		w.startWith(member.Config{}, func(m *member.Member) member.Handler {
 			return member.Each(func(ctx context.Context, r *kgo.Record) error {
-				if err := m.Client().ProduceSync(ctx, output(r, 50)).FirstErr(); err != nil {
+				if err := m.Client().ProduceSync(member.Untracked(ctx), output(r, 50)).FirstErr(); err != nil {
 					return w.save(ctx, time.Millisecond, r)
 				}
 				return nil
@@ -73,23 +102,21 @@ func forwardLate(lateDeliveries int) func(*member.Member) member.Handler {
 	}
 }
 
-func TestClientOutputWithAnExpiredContextIsRedeliveredAndUsesNoAttempt(t *testing.T) {
+func TestClientOutputWithAnExpiredContextIsRedelivered(t *testing.T) {
 	run(t, 1, func(w *world) {
 		w.produce(100)
-		w.startWith(member.Config{Attempts: 1, OnFailure: always(member.DeadLetter)}, forwardLate(1))
+		w.startWith(member.Config{}, forwardLate(1))
 		time.Sleep(15 * time.Second)
 		w.want(outcome{committed: 100, forwarded: 100, maxRepeats: 25})
 	})
 }
 
-func TestClientOutputWhoseContextExpiresAgainIsLeftToTheHandler(t *testing.T) {
+func TestClientOutputWhoseContextAlwaysExpiresReachesOnFailure(t *testing.T) {
 	run(t, 1, func(w *world) {
 		w.produce(100)
-		m := w.startWith(member.Config{Attempts: 1, OnFailure: always(member.DeadLetter)}, forwardLate(100))
-		time.Sleep(15 * time.Second)
-		w.want(outcome{committed: 100, forwarded: 99, maxRepeats: 25})
-		losses := slices.DeleteFunc(m.Events(), func(e member.Event) bool { return e.Kind != member.EventProduceFailed })
-		w.wantEqual("reports of lost output", len(losses), 1)
+		w.startWith(member.Config{Attempts: 1, OnFailure: always(member.DeadLetter)}, forwardLate(100))
+		time.Sleep(time.Minute)
+		w.want(outcome{committed: 100, forwarded: 99, dead: []int{50}})
 	})
 }
 

@@ -26,7 +26,7 @@ func TestFailureStopsTheMemberAfterFiveAttemptsByDefault(t *testing.T) {
 	run(t, 1, func(w *world) {
 		w.produce(100)
 		var attempts counter
-		m := w.start(member.Config{}, w.failAt(50, errDown, &attempts))
+		m := w.kafka.Start(member.Config{Group: "g", Topics: []string{"in"}}, w.failAt(50, errDown, &attempts))
 		time.Sleep(3 * time.Second)
 		w.wantUnready(m, member.HealthClosed)
 		w.wantError(m.Stop(), errDown)
@@ -176,5 +176,20 @@ func TestFailureToDeadLetterKeepsTheRecord(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		w.want(outcome{committed: 50, saved: 50})
 		w.wantUnready(m, member.HealthStalled)
+	})
+}
+
+func TestFailureIsDeadLetteredOrRetriedIfOnlyDeadLetterTopicIsSet(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(100)
+		down, save := outage(time.Minute), w.saveEach(time.Millisecond, 50)
+		w.start(member.Config{}, singly(func(ctx context.Context, records []*kgo.Record) error {
+			if down() {
+				return errDown
+			}
+			return save(ctx, records)
+		}))
+		time.Sleep(2 * time.Minute)
+		w.want(outcome{committed: 100, saved: 99, dead: []int{50}})
 	})
 }

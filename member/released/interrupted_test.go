@@ -100,10 +100,10 @@ func TestInterruptedHandlerThatFinishesAnywayInAShutdown(t *testing.T) {
 	}{
 		"batch":    {func(w *world) *membertest.Member { return w.start(cfg, w.finishAnyway) }, outcome{saved: 10}},
 		"Each":     {func(w *world) *membertest.Member { return w.start(cfg, singly(w.finishAnyway)) }, outcome{saved: 1}},
-		"stateful": {func(w *world) *membertest.Member { return w.startPartitions(cfg, w.finishAnyway) }, all},
+		"stateful": {func(w *world) *membertest.Member { return w.startPartitions(cfg, w.finishAnyway) }, outcome{saved: 10}},
 		"wrapped Each": {func(w *world) *membertest.Member {
 			return w.start(cfg, late(w.saveEach(time.Millisecond)))
-		}, all},
+		}, outcome{saved: 1}},
 		"Progress": {func(w *world) *membertest.Member {
 			return w.start(cfg, func(ctx context.Context, records []*kgo.Record) error {
 				if err := w.finishAnyway(ctx, records); err != nil {
@@ -116,40 +116,21 @@ func TestInterruptedHandlerThatFinishesAnywayInAShutdown(t *testing.T) {
 		"Sink": {func(w *world) *membertest.Member {
 			write := func(ctx context.Context, records []*kgo.Record) error { return w.save(ctx, time.Second, records...) }
 			return w.start(cfg, late(member.Sink(member.SinkConfig{}, write)))
-		}, all},
+		}, outcome{}},
 		"transact": {func(w *world) *membertest.Member {
-			cfg := subscribed(cfg)
-			cfg.Client = []kgo.Opt{kgo.FetchIsolationLevel(kgo.ReadCommitted())}
-			return w.kafka.StartFunc(cfg, func(ctx context.Context, m *member.Member) error {
+			return w.kafka.StartFunc(subscribed(cfg), func(ctx context.Context, m *member.Member) error {
 				return transact.Run(ctx, m, func(ctx context.Context, r *kgo.Record) ([]*kgo.Record, error) {
 					awaitInterruption(ctx)
 					return []*kgo.Record{output(r)}, nil
 				})
 			})
-		}, outcome{committed: 1, forwarded: 1}},
+		}, outcome{}},
 		"canceled Run": {func(w *world) *membertest.Member {
 			return w.kafka.StartFunc(subscribed(cfg), func(ctx context.Context, m *member.Member) error {
 				defer m.Close(context.Background())
 				return m.Run(ctx, w.finishAnyway)
 			})
-		}, all},
-		"own context expires first": {func(w *world) *membertest.Member {
-			return w.start(cfg, func(ctx context.Context, records []*kgo.Record) error {
-				optional, cancel := context.WithTimeout(ctx, time.Second)
-				defer cancel()
-				awaitInterruption(optional)
-				return w.save(ctx, 8*time.Second, records...)
-			})
-		}, all},
-		"paused first": {func(w *world) *membertest.Member {
-			return w.startWith(cfg, func(m *member.Member) member.Handler {
-				return func(ctx context.Context, records []*kgo.Record) error {
-					m.PauseAll()
-					awaitInterruption(ctx)
-					return w.save(ctx, 8*time.Second, records...)
-				}
-			})
-		}, all},
+		}, outcome{saved: 10}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, 1, func(w *world) {
@@ -164,28 +145,66 @@ func TestInterruptedHandlerThatFinishesAnywayInAShutdown(t *testing.T) {
 	}
 }
 
-func TestInterruptedHandlerThatPausesItselfAdvances(t *testing.T) {
+func TestInterruptedHandlerThatPausesItselfAdvancesWithProgress(t *testing.T) {
 	run(t, 1, func(w *world) {
 		w.produce(50)
 		w.startWith(member.Config{MaxBatch: 10}, func(m *member.Member) member.Handler {
 			return func(ctx context.Context, records []*kgo.Record) error {
 				m.PauseAll()
 				time.AfterFunc(time.Second, m.ResumeAll)
-				return w.finishAnyway(ctx, records)
+				if err := w.finishAnyway(ctx, records); err != nil {
+					return err
+				}
+				member.Progress(ctx, len(records))
+				return nil
 			}
 		})
 		w.wantAllSavedAfter(10 * time.Second)
 	})
 }
 
-func TestInterruptedByAStallActionCommitsNil(t *testing.T) {
-	for name, action := range map[string]member.StallAction{"StallLeave": member.StallLeave, "StallRelease": member.StallRelease} {
-		t.Run(name, func(t *testing.T) {
-			run(t, 1, func(w *world) {
-				w.produce(10)
-				w.start(member.Config{BatchWait: time.Second, StallTimeout: 3 * time.Second, OnStall: action}, w.finishAnyway)
-				w.wantAllSavedAfter(20 * time.Second)
+func TestInterruptedHandlerThatReturnsNilInAPauseLosesNoRecord(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(100)
+		m := w.start(member.Config{}, w.stopsWithContextError(noProgress))
+		time.Sleep(5050 * time.Millisecond)
+		m.PauseAll()
+		time.Sleep(time.Second)
+		m.ResumeAll()
+		m.WaitCommitted()
+		w.want(outcome{committed: 100, saved: 100, maxRepeats: 50})
+	})
+}
+
+func TestInterruptedPartitionHandlerThatReturnsNilLosesNoRecord(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(100)
+		m := w.startPartitions(member.Config{}, w.stopsWithContextError(noProgress))
+		time.Sleep(5050 * time.Millisecond)
+		w.stopWithin(time.Second, m, nil)
+		w.finishInput(50)
+	})
+}
+
+func TestInterruptedTransformThatReturnsNilLosesNoRecord(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(100)
+		start := func() *membertest.Member {
+			return w.kafka.StartFunc(subscribed(member.Config{}), func(ctx context.Context, m *member.Member) error {
+				return transact.Run(ctx, m, func(ctx context.Context, r *kgo.Record) ([]*kgo.Record, error) {
+					time.Sleep(300 * time.Millisecond)
+					if member.Interrupted(ctx) {
+						return nil, ctx.Err()
+					}
+					return []*kgo.Record{output(r)}, nil
+				})
 			})
-		})
-	}
+		}
+		first := start()
+		time.Sleep(5 * time.Second)
+		w.stopWithin(time.Second, first, nil)
+		start()
+		time.Sleep(time.Minute)
+		w.want(outcome{committed: 100, forwarded: 100})
+	})
 }

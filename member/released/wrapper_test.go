@@ -62,12 +62,12 @@ func TestWrapperWithATimeoutClearsABacklog(t *testing.T) {
 	})
 }
 
-func TestWrapperThatReturnsTheErrorOfEachRepeatsNothing(t *testing.T) {
+func TestWrapperThatReturnsTheErrorOfEachRepeatsTheEarlierRecordsOnce(t *testing.T) {
 	run(t, 1, func(w *world) {
 		w.produce(100)
 		w.start(member.Config{OnFailure: member.DeadLetterPermanent}, wrapped(w.saveEach(time.Millisecond, 50)))
 		time.Sleep(3 * time.Second)
-		w.want(outcome{committed: 100, saved: 99, dead: []int{50}})
+		w.want(outcome{committed: 100, saved: 99, maxRepeats: 50, dead: []int{50}})
 	})
 }
 
@@ -130,14 +130,5 @@ func TestWrapperThatHidesACancellationLosesNothing(t *testing.T) {
 		time.Sleep(time.Second)
 		w.stopWithin(16*time.Second, m, nil)
 		w.want(outcome{})
-	})
-}
-
-func TestWrapperInAPartitionHandlerRepeatsNothing(t *testing.T) {
-	run(t, 2, func(w *world) {
-		w.produce(100)
-		w.startPartitions(member.Config{OnFailure: member.DeadLetterPermanent}, w.saveEach(time.Millisecond, 50))
-		time.Sleep(3 * time.Second)
-		w.want(outcome{committed: 100, saved: 99, dead: []int{50}})
 	})
 }

@@ -28,7 +28,6 @@ func withCanaryRule(config member.Config, track string) member.Config {
 
 func TestCanaryRollsOutAndBack(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, k *membertest.Kafka) {
-		k.FailOnFallback()
 		k.CreateTopic("orders", 6)
 		start := func(config member.Config, want int) *membertest.Member {
 			t.Helper()

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -38,7 +37,7 @@ func startLeader(t *testing.T, kafka *membertest.Kafka, lead leadFunc, logger *s
 	return m
 }
 
-func TestCloseWarnsOfACanceledContext(t *testing.T) {
+func TestCloseWaitsForAHungLeadOnlyForAWhile(t *testing.T) {
 	for name, start := range map[string]func(*testing.T, *membertest.Kafka, *slog.Logger) closeFunc{
 		"Close": func(t *testing.T, kafka *membertest.Kafka, logger *slog.Logger) closeFunc {
 			return startLeader(t, kafka, lingering(time.Minute), logger).Close
@@ -56,34 +55,29 @@ func TestCloseWarnsOfACanceledContext(t *testing.T) {
 		},
 	} {
 		for state, c := range map[string]struct {
-			timeout  time.Duration
-			isClosed bool
-			want     error
-			warnings int
+			timeout     time.Duration
+			isClosed    bool
+			want        error
+			least, most time.Duration
 		}{
-			"canceled before the call": {want: context.DeadlineExceeded, warnings: 1},
-			"canceled during the call": {timeout: time.Millisecond, want: context.DeadlineExceeded},
+			"canceled before the call": {want: context.DeadlineExceeded, least: 10 * time.Second, most: 25 * time.Second},
+			"canceled during the call": {timeout: time.Millisecond, want: context.DeadlineExceeded, least: time.Millisecond, most: time.Millisecond},
 			"closed already":           {isClosed: true},
 		} {
 			t.Run(name+"/"+state, func(t *testing.T) {
 				membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
-					var log capture.Log
-					closeIt := start(t, kafka, slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn})))
+					closeIt := start(t, kafka, slog.New(slog.DiscardHandler))
 					defer func() { _ = closeIt(context.Background()) }()
+					time.Sleep(10 * time.Second) // Lead has begun
 					if c.isClosed {
 						_ = closeIt(context.Background())
 					}
-					for range 20 { // a select would choose at random
-						began := time.Now()
-						ctx, cancel := context.WithTimeout(t.Context(), c.timeout)
-						err := closeIt(ctx)
-						cancel()
-						if took := time.Since(began); !errors.Is(err, c.want) || took != c.timeout {
-							t.Fatalf("got %v after %s, want %v after %s", err, took, c.want, c.timeout)
-						}
-					}
-					if got := strings.Count(log.String(), "pass context.Background()"); got != c.warnings {
-						t.Errorf("got %d warnings, want %d; the log is %q", got, c.warnings, log.String())
+					began := time.Now()
+					ctx, cancel := context.WithTimeout(t.Context(), c.timeout)
+					defer cancel()
+					err := closeIt(ctx)
+					if took := time.Since(began); !errors.Is(err, c.want) || took < c.least || took > c.most {
+						t.Errorf("got %v after %s, want %v after %s to %s", err, took, c.want, c.least, c.most)
 					}
 				})
 			})
@@ -97,13 +91,13 @@ func TestCloseBlamesOnlyALeadThatHadTimeToReturn(t *testing.T) {
 		timeouts []time.Duration // of consecutive calls
 		blames   bool            // the last call
 	}{
-		"no Lead":                 {nil, []time.Duration{0}, false},
+		"no Lead":                 {nil, []time.Duration{time.Millisecond}, false},
 		"no Lead, a slow leave":   {nil, []time.Duration{2 * time.Second}, false},
-		"no time":                 {lingering(time.Minute), []time.Duration{0}, false},
+		"a canceled context":      {lingering(time.Minute), []time.Duration{0}, true},
 		"too little time":         {lingering(time.Minute), []time.Duration{time.Millisecond}, false},
 		"Lead has returned":       {lingering(0), []time.Duration{2 * time.Second}, false},
 		"Lead hangs":              {lingering(time.Minute), []time.Duration{2 * time.Second}, true},
-		"time in an earlier call": {lingering(time.Minute), []time.Duration{2 * time.Second, 0}, true},
+		"time in an earlier call": {lingering(time.Minute), []time.Duration{2 * time.Second, time.Millisecond}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {

@@ -293,10 +293,10 @@ func TestCloseReturnsOnCancellationWhileAHandlerIsStuck(t *testing.T) {
 			})
 		}()
 		<-stuck
-		canceled, end := context.WithCancel(t.Context())
-		end()
 		for range 2 {
-			if err := m.Close(canceled); !errors.Is(err, context.Canceled) {
+			ctx, cancel := context.WithCancel(t.Context())
+			time.AfterFunc(time.Millisecond, cancel)
+			if err := m.Close(ctx); !errors.Is(err, context.Canceled) {
 				t.Errorf("Close returned %v, want context.Canceled", err)
 			}
 		}

@@ -142,10 +142,10 @@ func TestMonitorsSeeEachOutcome(t *testing.T) {
 				if test.batches {
 					handler = func(ctx context.Context, records []*kgo.Record) error { return handle(ctx, records[0]) }
 				}
-				m := start(kafka, member.Config{
+				m := kafka.Start(onT(member.Config{
 					Monitors: []member.Monitor{recorder.monitor}, Attempts: 2, DeadLetterTopic: "dead",
 					OnFailure: func(context.Context, member.Failure) member.Decision { return test.decision },
-				}, func(*membertest.Member) member.Handler { return handler })
+				}), handler)
 				if test.decision == member.StopPartition {
 					time.Sleep(time.Minute)
 				} else {
@@ -340,9 +340,10 @@ func TestMonitorsSeeWhichRecordOfABatchWasSkipped(t *testing.T) {
 		m.WaitCommitted()
 		if got, want := recorder.all(), []string{
 			"1: 0 handled, 1+0, attempt 1",
-			"2: 1,2,3,4 retried, 1+3, attempt 1, failed",
-			"3: 2 skipped, 0+1, attempt 1, failed",
-			"4: 3,4 handled, 2+0, attempt 1",
+			"2: 1,2,3,4 retried, 0+4, attempt 1, failed",
+			"3: 1 handled, 1+0, attempt 1",
+			"4: 2 skipped, 0+1, attempt 1, failed",
+			"5: 3,4 handled, 2+0, attempt 1",
 		}; !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}

@@ -267,8 +267,8 @@ func TestTransactionsLeaveNoLag(t *testing.T) {
 		options []kgo.Opt
 		want    int // records
 	}{
-		"committed":   {[]kgo.Opt{kgo.FetchIsolationLevel(kgo.ReadCommitted())}, 10},
-		"uncommitted": {nil, 30},
+		"committed":   {nil, 10},
+		"uncommitted": {[]kgo.Opt{kgo.FetchIsolationLevel(kgo.ReadUncommitted())}, 30},
 		"markers too": {[]kgo.Opt{kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords()}, 12},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -3,15 +3,12 @@ package scenarios
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -72,52 +69,34 @@ func TestPatternsThatMissTheDeadLetterTopicGetNoExclusion(t *testing.T) {
 	})
 }
 
-func TestPatternsThatMatchInternalTopicsCauseOneWarning(t *testing.T) {
-	internal := []string{"__consumer_offsets", "__share_group_state", "__transaction_state"}
+func TestPatternsOmitInternalTopics(t *testing.T) {
 	byPattern := []kgo.Opt{kgo.ConsumeRegex()}
 	for name, c := range map[string]struct {
 		protocol member.GroupProtocol
 		topic    string
 		options  []kgo.Opt
-		owned    int
-		warnsOf  string
+		want     string
 	}{
-		"offsets":        {member.ConsumerProtocol, "own|offsets", byPattern, 2, "__consumer_offsets"},
-		"share groups":   {member.ConsumerProtocol, "own|share", byPattern, 2, "__share_group_state"},
-		"transactions":   {member.ConsumerProtocol, "own|transaction", byPattern, 2, "__transaction_state"},
-		"all topics":     {member.ConsumerProtocol, ".*", byPattern, 4, "__consumer_offsets"},
-		"the advice":     {member.ConsumerProtocol, ".*", []kgo.Opt{kgo.ConsumeRegex(), kgo.ConsumeExcludeTopics("^__consumer_offsets$")}, 1, ""},
-		"a user's topic": {member.ConsumerProtocol, "own", byPattern, 1, ""},
-		"by name":        {member.ConsumerProtocol, "__consumer_offsets", nil, 1, ""},
-		"classic":        {member.ClassicProtocol, ".*", byPattern, 1, ""},
+		"offsets":           {member.ConsumerProtocol, "own|offsets", byPattern, "__own"},
+		"share groups":      {member.ConsumerProtocol, "own|share", byPattern, "__own"},
+		"transactions":      {member.ConsumerProtocol, "own|transaction", byPattern, "__own"},
+		"all topics":        {member.ConsumerProtocol, ".*", byPattern, "__own"},
+		"another exclusion": {member.ConsumerProtocol, ".*", []kgo.Opt{kgo.ConsumeRegex(), kgo.ConsumeExcludeTopics("other")}, "__own"},
+		"by name":           {member.ConsumerProtocol, "__consumer_offsets", nil, "__consumer_offsets"},
+		"classic":           {member.ClassicProtocol, ".*", byPattern, "__own"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
-				kafka.CreateTopic("__own", 1) // kgo joins only if a pattern matches an ordinary topic
-				for _, topic := range internal {
+				kafka.CreateTopic("__own", 1)
+				for _, topic := range []string{"__consumer_offsets", "__share_group_state", "__transaction_state"} {
 					if err := kafka.Fake().CreateTopic(topic, 1, map[string]string{"kfake.is_internal": "true"}); err != nil {
 						t.Fatal(err)
 					}
 				}
-				var log capture.Log
-				cfg := member.Config{Group: "g", Topics: []string{c.topic}, GroupProtocol: c.protocol, Client: c.options}
-				logged := cfg
-				logged.Logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
-				m := kafka.Start(logged, handleAll)
+				m := kafka.Start(member.Config{Group: "g", Topics: []string{c.topic}, GroupProtocol: c.protocol, Client: c.options}, handleAll)
 				time.Sleep(20 * time.Second)
-				other := kafka.Start(cfg, handleAll) // its partitions are assigned again when it leaves
-				time.Sleep(20 * time.Second)
-				if err := other.Stop(); err != nil {
-					t.Fatal(err)
-				}
-				time.Sleep(20 * time.Second)
-
-				if got := ownedTopics(m); len(got) != c.owned {
-					t.Errorf("the member consumes %v, want %d topics", got, c.owned)
-				}
-				want := min(len(c.warnsOf), 1)
-				if got := log.String(); strings.Count(got, "kgo.ConsumeExcludeTopics") != want || !strings.Contains(got, c.warnsOf) {
-					t.Errorf("got the log %q, want %d warnings about %q", got, want, c.warnsOf)
+				if got := ownedTopics(m); len(got) != 1 || got[0] != c.want {
+					t.Errorf("the member consumes %v, want only %s", got, c.want)
 				}
 			})
 		})

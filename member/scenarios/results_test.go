@@ -253,8 +253,7 @@ func TestUntrackedOutputBlocksNoCommit(t *testing.T) {
 	}
 }
 
-// A handler that sees the error of its output decides what it means.
-func TestAHandlerMayIgnoreFailedOutput(t *testing.T) {
+func TestFailedOutputIsRedeliveredAlthoughTheHandlerIgnoresIt(t *testing.T) {
 	for name, produce := range map[string]func(context.Context, *kgo.Client, *kgo.Record) error{
 		"of ProduceSync": func(ctx context.Context, client *kgo.Client, r *kgo.Record) error {
 			return client.ProduceSync(ctx, r).FirstErr()
@@ -278,17 +277,12 @@ func TestAHandlerMayIgnoreFailedOutput(t *testing.T) {
 					})
 				})
 				m.WaitCommitted()
-				if calls := len(m.Calls()); calls != 1 || failed.Load() != 1 {
-					t.Errorf("the handler was called %d times and saw %d errors, want 1 and 1", calls, failed.Load())
+				written := make(map[string]bool)
+				for _, r := range kafka.Records("out") {
+					written[string(r.Value)] = true
 				}
-				events := 0
-				for _, e := range m.Events() {
-					if e.Kind == member.EventProduceFailed {
-						events++
-					}
-				}
-				if events != 1 {
-					t.Errorf("got %d ProduceFailed events, want 1", events)
+				if len(written) != 10 || failed.Load() != 1 {
+					t.Errorf("got output for %d records, and the handler saw %d errors; want 10 and 1", len(written), failed.Load())
 				}
 			})
 		})
@@ -299,20 +293,18 @@ func TestAHandlerMayIgnoreFailedOutput(t *testing.T) {
 func TestARetrySkipsRecordsWhoseOutputIsWritten(t *testing.T) {
 	testResults(t, 10, func(t *testing.T, kafka *membertest.Kafka) {
 		once := false
-		m := start(kafka, member.Config{BatchWait: fullFirstBatch}, func(m *membertest.Member) member.Handler {
-			return member.Each(func(ctx context.Context, r *kgo.Record) error {
+		kafka.StartFunc(onT(member.Config{BatchWait: fullFirstBatch}), func(ctx context.Context, m *member.Member) error {
+			return m.RunUntil(ctx, member.Each(func(ctx context.Context, r *kgo.Record) error {
 				err := m.Client().ProduceSync(ctx, &kgo.Record{Topic: "out", Value: r.Value}).FirstErr()
 				if string(r.Value) == "6" && !once {
 					once = true
 					return fmt.Errorf("not yet: %w", err)
 				}
 				return err
-			})
-		})
-		m.WaitCommitted()
-		calls := m.Calls()
-		if len(calls) != 2 || len(calls[1].Records) != 4 {
-			t.Errorf("the handler was called %d times, the last time with %d records; want 2 and 4", len(calls), len(calls[len(calls)-1].Records))
+			}))
+		}).WaitCommitted()
+		if got := len(kafka.Records("out")); got != 11 {
+			t.Errorf("got %d output records, want 11: only that of the failed record twice", got)
 		}
 	})
 }

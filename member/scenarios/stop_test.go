@@ -176,9 +176,8 @@ func TestRunUntilSaysThatLeadHasNotReturned(t *testing.T) {
 	})
 }
 
-// On cancellation, RunUntil lets handlers finish. Run cancels them, and logs a warning.
-func TestRunUntilLetsHandlersFinishAndRunWarnsThatItDoesNot(t *testing.T) {
-	for name, cancels := range map[string]bool{"RunUntil": false, "Run": true} {
+func TestRunAndRunUntilLetHandlersFinish(t *testing.T) {
+	for _, name := range []string{"RunUntil", "Run"} {
 		t.Run(name, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 				kafka.CreateTopic("t", 1)
@@ -192,7 +191,7 @@ func TestRunUntilLetsHandlersFinishAndRunWarnsThatItDoesNot(t *testing.T) {
 					t.Fatal(err)
 				}
 				run := m.RunUntil
-				if cancels {
+				if name == "Run" {
 					run = m.Run
 				}
 				ctx, signal := context.WithCancel(t.Context())
@@ -203,15 +202,11 @@ func TestRunUntilLetsHandlersFinishAndRunWarnsThatItDoesNot(t *testing.T) {
 				if err := m.Close(context.Background()); err != nil {
 					t.Error(err)
 				}
-				want := int64(2)
-				if cancels {
-					want = 1
+				if at := kafka.Committed("g", "t")[0]; at != 2 {
+					t.Errorf("committed %d, want 2", at)
 				}
-				if at := kafka.Committed("g", "t")[0]; at != want {
-					t.Errorf("committed %d, want %d", at, want)
-				}
-				if warned := strings.Contains(log.String(), "use RunUntil"); warned != cancels {
-					t.Errorf("got this log, want a warning only from Run: %s", log.String())
+				if got := log.String(); got != "" {
+					t.Errorf("got the log %q, want none", got)
 				}
 			})
 		})

@@ -46,6 +46,7 @@ func TestHooksRejectInvalidPoliciesAndTraits(t *testing.T) {
 func TestAPanicInAHookIsReportedAsAPanicError(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
+		kafka.AllowFallback()
 		cfg := member.Config{Group: "g", Topics: []string{"t"}}
 		cfg.OnPlan = func(context.Context, member.Rebalance) (assign.Plan, error) { panic("boom") }
 		m := kafka.Start(cfg, func(context.Context, []*kgo.Record) error { return nil })

@@ -17,7 +17,7 @@ import (
 func ExampleRunWith() {
 	m, err := member.New(member.Config{
 		Group: "copy", Topics: []string{"in"},
-		Client: []kgo.Opt{kgo.SeedBrokers("localhost:9092"), kgo.FetchIsolationLevel(kgo.ReadCommitted())},
+		Client: []kgo.Opt{kgo.SeedBrokers("localhost:9092")},
 	})
 	if err != nil {
 		log.Fatal(err)
@@ -52,7 +52,7 @@ func ExampleRun() {
 		client.PollFetches(ctx).EachRecord(func(r *kgo.Record) { fmt.Println(string(r.Value)) })
 	}()
 
-	m, err := member.New(member.Config{Group: "shout", Topics: []string{"in"}, Client: []kgo.Opt{seeds, readCommitted}})
+	m, err := member.New(member.Config{Group: "shout", Topics: []string{"in"}, Client: []kgo.Opt{seeds}})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -79,17 +79,19 @@ func TestSecondGroupDecidesWhetherAMemberThatNeverRanCommits(t *testing.T) {
 		group      string
 		without    []int
 		unreadable bool
+		options    []kgo.Opt
 	}{
-		"it has an offset": {"g.transact", []int{0, 1}, false},
-		"it is unreadable": {"g.transact", []int{0, 1}, true},
-		"it has none":      {"other", []int{0, 1, 2, 3, 4}, false},
+		"it has an offset": {"g.transact", []int{0, 1}, false, nil},
+		"it has none":      {"other", []int{0, 1, 2, 3, 4}, false, nil},
+		"it is unreadable": {"other", []int{0, 1, 2, 3, 4}, true, nil},
+		"it is unreadable, and the member asks for committed records": {"g.transact", []int{0, 1}, true, []kgo.Opt{kgo.FetchIsolationLevel(kgo.ReadCommitted())}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			test(t, 1, func(t *testing.T, p *pipeline) {
 				p.send(5)
 				p.commit(c.group, 2, "")
 				atEnd := kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd())
-				m, err := member.New(config(append(p.Client(), atEnd)...))
+				m, err := member.New(config(append(append(p.Client(), atEnd), c.options...)...))
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -97,7 +99,7 @@ func TestSecondGroupDecidesWhetherAMemberThatNeverRanCommits(t *testing.T) {
 				if c.unreadable {
 					p.Fake().ControlKey(int16(kmsg.OffsetFetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
 						resp := req.ResponseKind().(*kmsg.OffsetFetchResponse)
-						resp.Groups = []kmsg.OffsetFetchResponseGroup{{Group: c.group, ErrorCode: kerr.UnknownServerError.Code}}
+						resp.Groups = []kmsg.OffsetFetchResponseGroup{{Group: "g.transact", ErrorCode: kerr.UnknownServerError.Code}}
 						return resp, nil, true
 					})
 				}

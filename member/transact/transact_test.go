@@ -40,7 +40,7 @@ func test(t *testing.T, partitions int, f func(*testing.T, *pipeline)) {
 }
 
 func config(opts ...kgo.Opt) member.Config {
-	cfg := member.Config{Group: "g", Topics: []string{"in"}, Client: append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))}
+	cfg := member.Config{Group: "g", Topics: []string{"in"}, Client: opts}
 	cfg.Logger = slog.New(slog.DiscardHandler)
 	return cfg
 }
@@ -463,7 +463,7 @@ func TestMisuseIsReportedAtTheStart(t *testing.T) {
 		return cfg
 	}
 	for want, cfg := range map[string]member.Config{
-		"add kgo.FetchIsolationLevel":     with(func(cfg *member.Config) { cfg.Client = nil }),
+		"remove kgo.FetchIsolationLevel":  config(kgo.FetchIsolationLevel(kgo.ReadUncommitted())),
 		"cannot use the producer options": config(kgo.DisableIdempotentWrite()),
 		"use ByPartition":                 with(func(cfg *member.Config) { cfg.Order = member.ByKey }),
 		"use Config.Attempts":             with(func(cfg *member.Config) { cfg.RetryDelays = []time.Duration{time.Second} }),

@@ -2,7 +2,6 @@
 // Package member and package membertest both call handlers, and share it.
 //
 //   - User code never gets a record that the member still reads; see [Lend] and [Snapshot].
-//   - A record counts as handled before the handler returns only if the handler said so with Progress,
-//     or is member.Each itself. Inside a wrapper, the progress of Each depends on what the wrapper
-//     returns; see [Call.Finished].
+//   - A record is marked if the handler said so with Progress, or is member.Each itself. If the handler fails or
+//     may have stopped early, only marked records count; see [Call.Finished] and [Call.DistrustsNil].
 package callstate

@@ -123,18 +123,19 @@ func TestCanceledCallLosesNoRecord(t *testing.T) {
 	}
 }
 
-func TestCanceledCallKeepsItsProgress(t *testing.T) {
+func TestCanceledCallKeepsOnlyItsEarlierProgress(t *testing.T) {
 	for _, marked := range []int{0, 4, 10} {
 		inWorld(t, 10, func(t *testing.T, w *world) {
 			var log capture.Log
 			cfg := configure(member.Config{BatchWait: time.Second})
 			cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
 			m := w.Start(cfg, func(ctx context.Context, _ []*kgo.Record) error {
-				<-ctx.Done()
 				member.Progress(ctx, marked)
+				<-ctx.Done()
+				member.Progress(ctx, 10)
 				return nil
 			})
-			w.want(0)
+			w.want(int64(marked))
 			if err := m.Stop(); err != nil {
 				t.Errorf("got %v from the run, want nil", err)
 			}
@@ -237,7 +238,7 @@ func TestCanceledCallThatHungLimitsOnlyAFewCalls(t *testing.T) {
 	})
 }
 
-func TestCanceledRunCommitsNilAndWarnsOnce(t *testing.T) {
+func TestCanceledRunCommitsNilOfAHandlerThatNeverLooks(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		var log capture.Log
 		cfg := configure(member.Config{BatchWait: time.Second, DrainTimeout: 4 * time.Second})
@@ -259,13 +260,13 @@ func TestCanceledRunCommitsNilAndWarnsOnce(t *testing.T) {
 		})
 		_ = job.Wait()
 		w.want(20)
-		if got := log.LinesWith("ctx.Err()"); len(got) != 1 {
-			t.Errorf("got the warnings %q, want one", got)
+		if got := log.LinesWith("returned nil"); len(got) > 0 {
+			t.Errorf("got the warnings %q, want none", got)
 		}
 	})
 }
 
-func TestCanceledStallCommitsNil(t *testing.T) {
+func TestCanceledStallCommitsNilOfAHandlerThatNeverLooks(t *testing.T) {
 	for name, c := range map[string]struct {
 		cfg   member.Config
 		takes time.Duration
@@ -285,11 +286,12 @@ func TestCanceledStallCommitsNil(t *testing.T) {
 						time.Sleep(10 * time.Millisecond) // so that the drain overtakes the watchdog
 					}
 				}
-				w.Start(cfg, loop(sleeping(c.takes)))
+				m := w.Start(cfg, loop(sleeping(c.takes)))
 				time.Sleep(10 * time.Second)
 				w.want(2)
-				if got := log.LinesWith("ctx.Err()"); len(got) != 1 {
-					t.Errorf("got the warnings %q, want one", got)
+				_ = m.Stop()
+				if got := log.LinesWith("returned nil"); len(got) > 0 {
+					t.Errorf("got the warnings %q, want none", got)
 				}
 			})
 		})

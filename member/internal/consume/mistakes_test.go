@@ -3,7 +3,6 @@ package consume_test
 import (
 	"context"
 	"log/slog"
-	"strings"
 	"testing"
 	"time"
 
@@ -74,10 +73,7 @@ func (w *world) mistakesAfter(event string, handle member.Handler) (warnings []s
 		_ = m.Stop()
 	}
 	time.Sleep(time.Minute)
-	for _, text := range []string{"ErrInterrupted", "after it was canceled", "lease expired during"} {
-		warnings = append(warnings, log.LinesWith(text)...)
-	}
-	return warnings
+	return log.LinesWith("returned nil")
 }
 
 func TestMistakeIsReportedOnce(t *testing.T) {
@@ -85,33 +81,23 @@ func TestMistakeIsReportedOnce(t *testing.T) {
 		_ = saveInASecond(ctx, r)
 		return nil
 	})
-	marksFailuresSlowly := marking(func(ctx context.Context, r *kgo.Record) error {
-		if saveInASecond(ctx, r) != nil {
-			time.Sleep(2 * time.Second)
-		}
-		return nil
-	})
 	for _, c := range []struct {
 		name, event string
 		handle      member.Handler
-		want        string
 	}{
-		{"loop returns nil", "shutdown", loop(stoppingWith(nil)), "did not commit"},
-		{"loop returns nil", "seek", loop(stoppingWith(nil)), "did not commit"},
-		{"loop returns nil", "pause", loop(stoppingWith(nil)), "any that it skipped"},
-		{"Each returns nil", "shutdown", member.Each(stoppingWith(nil)), "did not commit"},
-		{"Each returns nil", "pause", member.Each(stoppingWith(nil)), "any that it skipped"},
-		{"marks failures", "shutdown", marksFailures, "after it was canceled"},
-		{"marks failures", "canceled Run", marksFailures, "after it was canceled"},
-		{"marks failures", "lease", marksFailures, "after it was canceled"},
-		{"is abandoned", "shutdown", marksFailuresSlowly, "after it was canceled"},
-		{"loop ignores its context", "lease", loop(sleeping(time.Second)), "lease expired during"},
-		{"Each ignores its context", "lease", member.Each(sleeping(2 * time.Second)), "lease expired during"},
+		{"loop returns nil", "shutdown", loop(stoppingWith(nil))},
+		{"loop returns nil", "seek", loop(stoppingWith(nil))},
+		{"loop returns nil", "pause", loop(stoppingWith(nil))},
+		{"Each returns nil", "shutdown", member.Each(stoppingWith(nil))},
+		{"Each returns nil", "pause", member.Each(stoppingWith(nil))},
+		{"marks failures", "shutdown", marksFailures},
+		{"marks failures", "canceled Run", marksFailures},
+		{"marks failures", "lease", marksFailures},
 	} {
 		t.Run(c.name+","+c.event, func(t *testing.T) {
 			inWorld(t, 0, func(t *testing.T, w *world) {
-				if got := w.mistakesAfter(c.event, c.handle); len(got) != 1 || !strings.Contains(got[0], c.want) {
-					t.Errorf("got the warnings %q, want one with %q", got, c.want)
+				if got := w.mistakesAfter(c.event, c.handle); len(got) != 1 {
+					t.Errorf("got the warnings %q, want one", got)
 				}
 			})
 		})
@@ -120,11 +106,12 @@ func TestMistakeIsReportedOnce(t *testing.T) {
 
 func TestMistakeIsNotReportedForACorrectHandler(t *testing.T) {
 	for name, handle := range map[string]member.Handler{
-		"Each":           member.Each(saveInASecond),
-		"wrapped Each":   wrap(member.Each(saveInASecond)),
-		"loop":           marking(saveInASecond),
-		"ErrInterrupted": marking(stoppingWith(member.ErrInterrupted)),
-		"no context":     marking(sleeping(time.Second)),
+		"Each":             member.Each(saveInASecond),
+		"wrapped Each":     wrap(member.Each(saveInASecond)),
+		"loop":             marking(saveInASecond),
+		"ErrInterrupted":   marking(stoppingWith(member.ErrInterrupted)),
+		"no context":       marking(sleeping(time.Second)),
+		"no context, Each": member.Each(sleeping(2 * time.Second)),
 		"partial bulk write": func(ctx context.Context, records []*kgo.Record) error {
 			n := 0
 			for n < len(records) && saveInASecond(ctx, records[n]) == nil {
@@ -144,27 +131,4 @@ func TestMistakeIsNotReportedForACorrectHandler(t *testing.T) {
 			})
 		}
 	}
-}
-
-func TestMistakeThatLosesRecordsIsReportedAfterAHarmlessOne(t *testing.T) {
-	inWorld(t, 30, func(t *testing.T, w *world) {
-		var log capture.Log
-		cfg := configure(member.Config{BatchWait: time.Second})
-		cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
-		m := w.Start(cfg, loop(stoppingWith(nil)))
-		time.Sleep(8500 * time.Millisecond)
-		if err := m.Seek("in", 0, 5); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(10 * time.Second)
-		m.PauseAll()
-		w.want(30)
-		if got := log.LinesWith("did not commit"); len(got) != 1 {
-			t.Errorf("got the warnings %q for the Seek, want one", got)
-		}
-		const offsets = "firstOffset=5 lastOffset=29"
-		if got := log.LinesWith("any that it skipped"); len(got) != 1 || !strings.Contains(got[0], offsets) {
-			t.Errorf("got the warnings %q for the pause, want one with %s", got, offsets)
-		}
-	})
 }

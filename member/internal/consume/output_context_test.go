@@ -3,6 +3,8 @@ package consume_test
 import (
 	"context"
 	"errors"
+	"maps"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -61,15 +63,15 @@ func outputFor(r *kgo.Record) *kgo.Record {
 	return &kgo.Record{Topic: "out", Value: []byte{byte(r.Offset)}}
 }
 
-// runLate forwards three records, and skips one after a single attempt. The first deliveries of offset 1 are late.
-func (w *world) runLate(style string, lateDeliveries int32, write clientWrite) (m *membertest.Member, deliveries *atomic.Int32) {
-	cfg := skipping(member.Config{Attempts: 1})
+// runLate forwards three records, and skips one after two attempts. The first deliveries of offset 1 are late.
+func (w *world) runLate(style string, lateDeliveries int32, write clientWrite) *membertest.Member {
+	cfg := skipping(member.Config{Attempts: 2})
 	if style == "ByKey" {
 		cfg.Order = member.ByKey
 	}
-	deliveries = new(atomic.Int32)
+	var deliveries atomic.Int32
 	w.fill(3, 0)
-	m = w.run(cfg, func(m *member.Member) member.Handler {
+	m := w.run(cfg, func(m *member.Member) member.Handler {
 		return handlerStyles[style](func(ctx context.Context, r *kgo.Record) error {
 			late := ctx
 			if r.Offset == 1 && deliveries.Add(1) <= lateDeliveries {
@@ -80,7 +82,7 @@ func (w *world) runLate(style string, lateDeliveries int32, write clientWrite) (
 		})
 	})
 	time.Sleep(10 * time.Second)
-	return m, deliveries
+	return m
 }
 
 // wantOutput checks how many inputs are committed, and how many have output.
@@ -102,42 +104,36 @@ func (w *world) wantEvents(m *membertest.Member, kind member.EventKind, want int
 	}
 }
 
-func TestExpiredOutputIsRedeliveredOnce(t *testing.T) {
+// wantOutputFailure wants the run to end, without a commit, because the output has failed.
+func (w *world) wantOutputFailure(m *membertest.Member) {
+	w.t.Helper()
+	time.Sleep(5 * time.Minute)
+	if err := m.Stop(); err == nil || !strings.Contains(err.Error(), "Untracked") {
+		w.t.Errorf("got %v from the run, want a failure that names Untracked", err)
+	}
+	w.want(0)
+}
+
+func TestExpiredOutputFailsItsInput(t *testing.T) {
+	writes := maps.Clone(reportedWrites)
+	// kgo reports failures in order, so a promise that sleeps delays the next one.
+	writes["a failure after the call"] = func(ctx, late context.Context, client *kgo.Client, r *kgo.Record) {
+		client.Produce(member.Untracked(ctx), &kgo.Record{}, func(*kgo.Record, error) { time.Sleep(100 * time.Millisecond) })
+		client.Produce(late, r, nil)
+	}
 	for style := range handlerStyles {
-		for name, write := range reportedWrites {
+		for name, write := range writes {
 			t.Run(style+","+name, func(t *testing.T) {
-				for _, c := range []struct {
-					late          int32
-					written, lost int
-				}{{late: 1, written: 3}, {late: 100, written: 2, lost: 1}} {
+				for lateDeliveries, skipped := range map[int32]int{1: 0, 100: 1} {
 					inWorld(t, 0, func(t *testing.T, w *world) {
-						m, deliveries := w.runLate(style, c.late, write)
-						w.wantOutput(3, c.written)
-						w.wantEvents(m, member.EventSkipped, 0)
-						w.wantEvents(m, member.EventProduceFailed, c.lost)
-						if got := deliveries.Load(); got != 2 {
-							t.Errorf("got %d deliveries, want 2", got)
-						}
+						m := w.runLate(style, lateDeliveries, write)
+						w.wantOutput(3, 3-skipped)
+						w.wantEvents(m, member.EventSkipped, skipped)
+						w.wantEvents(m, member.EventProduceFailed, 0)
 					})
 				}
 			})
 		}
-	}
-}
-
-func TestExpiredOutputThatFailsAfterTheCallUsesAnAttemptOnlyAfterTheRedelivery(t *testing.T) {
-	// kgo reports failures in order, so a promise that sleeps delays the next one.
-	delayed := func(ctx, late context.Context, client *kgo.Client, r *kgo.Record) {
-		client.Produce(member.Untracked(ctx), &kgo.Record{}, func(*kgo.Record, error) { time.Sleep(time.Second) })
-		client.Produce(late, r, nil)
-	}
-	for late, skipped := range map[int32]int{1: 0, 100: 1} {
-		inWorld(t, 0, func(t *testing.T, w *world) {
-			m, _ := w.runLate("Each", late, delayed)
-			w.wantOutput(3, 3-skipped)
-			w.wantEvents(m, member.EventSkipped, skipped)
-			w.wantEvents(m, member.EventProduceFailed, 0)
-		})
 	}
 }
 
@@ -215,34 +211,30 @@ func TestExpiredOutputOfOnFailurePostponesItsSkip(t *testing.T) {
 	})
 }
 
-func TestOutputWhoseDeadlinePassesDuringTheWriteIsLeftToTheHandler(t *testing.T) {
+func TestOutputWhoseDeadlinePassesDuringTheWriteFailsItsInput(t *testing.T) {
 	for name, topic := range map[string]string{"a missing topic": "missing", "no producer ID": "out"} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, 1, func(t *testing.T, w *world) {
 				w.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.InitProducerID}, Err: kerr.CoordinatorLoadInProgress, Count: -1})
 				m := w.run(member.Config{}, func(m *member.Member) member.Handler {
 					return member.Each(func(ctx context.Context, r *kgo.Record) error {
-						w.note(r)
 						ctx, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
 						defer cancel()
 						m.Client().ProduceSync(ctx, &kgo.Record{Topic: topic})
 						return nil
 					})
 				})
-				time.Sleep(time.Minute)
-				w.want(1, 0)
-				w.wantEvents(m, member.EventProduceFailed, 1)
+				w.wantOutputFailure(m)
 			})
 		})
 	}
 }
 
 // kgo fails all records that wait for a topic if the context of the first is canceled.
-func TestOutputThatFailsWithANeighborsDeadlineIsLeftToTheHandler(t *testing.T) {
+func TestOutputThatFailsWithANeighborsDeadlineFailsItsInput(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
 		m := w.run(member.Config{}, func(m *member.Member) member.Handler {
 			return member.Each(func(ctx context.Context, r *kgo.Record) error {
-				w.note(r)
 				first, cancel := context.WithTimeout(member.Untracked(ctx), 100*time.Millisecond)
 				defer cancel()
 				m.Client().Produce(first, &kgo.Record{Topic: "missing"}, nil)
@@ -250,18 +242,15 @@ func TestOutputThatFailsWithANeighborsDeadlineIsLeftToTheHandler(t *testing.T) {
 				return nil
 			})
 		})
-		time.Sleep(time.Minute)
-		w.want(1, 0)
-		w.wantEvents(m, member.EventProduceFailed, 1)
+		w.wantOutputFailure(m)
 	})
 }
 
 // kgo fails a producer batch if the context of its first record is canceled.
-func TestOutputThatFailsWithItsProducerBatchIsLeftToTheHandler(t *testing.T) {
+func TestOutputThatFailsWithItsProducerBatchFailsItsInput(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
 		m := w.run(member.Config{Client: []kgo.Opt{kgo.ProducerLinger(time.Second)}}, func(m *member.Member) member.Handler {
 			return member.Each(func(ctx context.Context, r *kgo.Record) error {
-				w.note(r)
 				m.Client().ProduceSync(ctx, outputFor(r)) // loads the topic
 				first, cancel := context.WithCancel(member.Untracked(ctx))
 				m.Client().Produce(first, outputFor(r), nil)
@@ -270,13 +259,10 @@ func TestOutputThatFailsWithItsProducerBatchIsLeftToTheHandler(t *testing.T) {
 				return nil
 			})
 		})
-		time.Sleep(time.Minute)
-		w.want(1, 0)
-		w.wantEvents(m, member.EventProduceFailed, 1)
+		w.wantOutputFailure(m)
 	})
 }
 
-// A mark of Progress counts although the call is canceled, so only the failed write holds back the commit.
 func TestOutputOfACanceledCallIsAlwaysRedelivered(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
 		var calls atomic.Int32

@@ -153,15 +153,9 @@ func TestUnownedOutputUsesNoAttemptAndIsNeverLost(t *testing.T) {
 	}
 }
 
-func TestUnownedOutputThatFailsEarlyIsRedeliveredOnce(t *testing.T) {
-	for name, c := range map[string]struct {
-		fails   time.Duration // after it was produced; the calls return after a second
-		calls   int64
-		dropped bool
-	}{
-		"after the call":  {2 * time.Second, 4, false},
-		"during the call": {time.Millisecond, 2, true},
-	} {
+func TestUnownedOutputIsRedeliveredUntilItSucceeds(t *testing.T) {
+	// The calls return after a second.
+	for name, failsAfter := range map[string]time.Duration{"after the call": 2 * time.Second, "during the call": time.Millisecond} {
 		t.Run(name, func(t *testing.T) {
 			o := skipping()
 			o.Attempts, o.BatchWait = 1, time.Millisecond
@@ -169,36 +163,18 @@ func TestUnownedOutputThatFailsEarlyIsRedeliveredOnce(t *testing.T) {
 				var calls atomic.Int64
 				f.run(t, t.Context(), Work{Handle: func(context.Context, []*kgo.Record) error {
 					if calls.Add(1) <= 3 {
-						f.produce(context.Background(), c.fails, errDown)
+						f.produce(context.Background(), failsAfter, errDown)
 					}
 					time.Sleep(time.Second)
 					return nil
 				}})
 				time.Sleep(time.Minute)
-				if calls.Load() != c.calls || len(f.skipped()) > 0 || f.p.Offsets().Position.Offset != 2 {
-					t.Errorf("got %d calls, the skipped offsets %v and %+v; want %d, none and position 2", calls.Load(), f.skipped(), f.p.Offsets(), c.calls)
-				}
-				if got := len(f.eventsOf(events.ProduceFailed)) > 0; got != c.dropped {
-					t.Errorf("got a report of lost output %t, want %t", got, c.dropped)
+				if calls.Load() != 4 || len(f.skipped()) > 0 || f.p.Offsets().Position.Offset != 2 {
+					t.Errorf("got %d calls, the skipped offsets %v and %+v; want 4, none and position 2", calls.Load(), f.skipped(), f.p.Offsets())
 				}
 			})
 		})
 	}
-}
-
-func TestAHeartbeatLeavesFailedOutputToTheHandler(t *testing.T) {
-	withConsumer(t, skipping(), func(t *testing.T, f *fixture) {
-		f.run(t, t.Context(), each(func(ctx context.Context, _ *kgo.Record) error {
-			f.produce(ctx, time.Second, errDown)
-			callstate.Of(ctx).Progress(0)
-			time.Sleep(2 * time.Second)
-			return nil
-		}))
-		time.Sleep(time.Minute)
-		if failed := f.eventsOf(events.HandlerFailed); len(failed) > 0 {
-			t.Errorf("got %v, want the handler's result to stand", failed[0].Err)
-		}
-	})
 }
 
 func TestTheContextOfAnEndedCallStopsWritesOnceItsPartitionIsLost(t *testing.T) {

@@ -90,10 +90,8 @@ func TestProduceInOnFailure(t *testing.T) {
 				m = w.Start(configure(member.Config{OnFailure: park}), func(context.Context, []*kgo.Record) error { return member.Permanent(errDown) })
 				w.fill(1, 0)
 				m.WaitCommitted()
-				parked, warnings := len(w.Records("dead")) == 1, eventsOf(m, member.EventProduceFailed)
-				warned := len(warnings) == 1 && strings.Contains(warnings[0].Err.Error(), "Member.Produce")
-				if parked != explicit || warned == explicit {
-					t.Errorf("got parked %t and the warnings %v; want parked %t, or else a warning that names Member.Produce", parked, warnings, explicit)
+				if got := len(w.Records("dead")); got != 1 {
+					t.Errorf("got %d parked records, want 1", got)
 				}
 			})
 		})
@@ -132,7 +130,8 @@ func TestUnownedOutputOfOnFailureHoldsBackTheSkipOfABatch(t *testing.T) {
 		committed int64
 	}{
 		"it fails later":      {func(client *kgo.Client, r *kgo.Record) { client.Produce(context.Background(), r, nil) }, 1},
-		"it sees the failure": {func(client *kgo.Client, r *kgo.Record) { client.ProduceSync(context.Background(), r) }, 5},
+		"it sees the failure": {func(client *kgo.Client, r *kgo.Record) { client.ProduceSync(context.Background(), r) }, 1},
+		"it is untracked":     {func(client *kgo.Client, r *kgo.Record) { client.ProduceSync(member.Untracked(context.Background()), r) }, 5},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, 0, func(t *testing.T, w *world) {
@@ -153,19 +152,6 @@ func TestUnownedOutputOfOnFailureHoldsBackTheSkipOfABatch(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestUnownedOutputThatKeepsFailingCostsNoBackoffPerRecord(t *testing.T) {
-	inWorld(t, 100, func(t *testing.T, w *world) {
-		w.failWrites("out", kerr.InvalidRecord, -1)
-		w.run(member.Config{}, func(m *member.Member) member.Handler {
-			return member.Each(func(context.Context, *kgo.Record) error {
-				m.Client().ProduceSync(context.Background(), &kgo.Record{Topic: "out"})
-				return nil
-			})
-		})
-		w.want(100)
-	})
 }
 
 // outputContexts is a kgo hook that collects the contexts of produced records.

@@ -59,8 +59,6 @@ type Election struct {
 
 	emitting xsync.Mutex // keeps the phase from changing while emit acts on it
 
-	canceledCloseWarned sync.Once
-
 	mu         sync.Mutex
 	me         ballot.Candidate
 	sent       memberbytes.Candidacy // in the last JoinGroup
@@ -87,7 +85,9 @@ func Start(cfg Config) (*Election, error) {
 		kgo.RetryTimeout(session),
 		kgo.WithHooks(ch),
 	}
-	opts := slices.Concat(defaults, kgox.UnwrapForHooks(cfg.Client))
+	// Canceling the context of kgo.WithContext closes the election, which needs the client in order to leave.
+	clientContext := kgox.ContextIn(cfg.Client)
+	opts := slices.Concat(defaults, kgox.UnwrapForHooks(cfg.Client), []kgo.Opt{kgo.WithContext(context.WithoutCancel(clientContext))})
 	client, err := kgo.NewClient(kgox.WrapDialer(opts, ch.Connections.Dialer)...)
 	if err != nil {
 		return nil, fmt.Errorf("cannot create the client for election %q: %w", cfg.Settings.Group, err)
@@ -106,6 +106,8 @@ func Start(cfg Config) (*Election, error) {
 	e.ctx, e.cancel = context.WithCancelCause(context.Background())
 	cfg.Events.Attach(cfg.Settings, e.identity)
 	warnOfIgnoredOptions(cfg)
+	unwatch := context.AfterFunc(clientContext, func() { e.cancel(shutdown.ErrClosed) })
+	context.AfterFunc(e.ctx, func() { unwatch() })
 	go e.run()
 	return e, nil
 }
@@ -236,7 +238,11 @@ func (e *Election) withdraw(cause error) *leadership.Term {
 
 // Close ends the term, waits for Lead to return and leaves the group.
 func (e *Election) Close(ctx context.Context) error {
-	wasCanceled := ctx.Err() != nil
+	if ctx.Err() != nil { // such a context says to stop, not how long to wait
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(context.Background(), e.cfg.Settings.Session)
+		defer cancel()
+	}
 	e.cancel(shutdown.ErrClosed)
 	select {
 	case <-e.stopped:
@@ -245,11 +251,5 @@ func (e *Election) Close(ctx context.Context) error {
 	if xsync.Closed(e.stopped) {
 		return nil
 	}
-	if wasCanceled {
-		e.canceledCloseWarned.Do(func() { e.cfg.Events.Warn(canceledCloseWarning) })
-	}
 	return fmt.Errorf("election %q is still closing in the background: %w", e.cfg.Settings.Group, context.Cause(ctx))
 }
-
-const canceledCloseWarning = "the context of Close was already canceled, so the process may exit before it has left the election, " +
-	"and a failover then waits for the session timeout; pass context.Background()"

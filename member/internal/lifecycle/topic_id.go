@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/request"
 )
@@ -17,6 +18,9 @@ type topicIDKey struct{}
 
 // TopicID implements member.TopicID.
 func TopicID(ctx context.Context) [16]byte {
+	if c := callstate.Of(ctx); c != nil && c.TopicID != [16]byte{} {
+		return c.TopicID
+	}
 	id, _ := ctx.Value(topicIDKey{}).([16]byte)
 	return id
 }

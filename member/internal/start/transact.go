@@ -14,15 +14,15 @@ import (
 	"github.com/groupkit/groupkit/member/internal/request"
 )
 
-// MayHaveTransacted reports whether the member could use transact.Run, and that has committed offsets for its group.
-// It returns true if the request fails, unless the member may not read those offsets.
-func (r *Resolver) MayHaveTransacted(ctx context.Context) bool {
+// HasTransacted reports whether the member could use transact.Run, and that has committed offsets for its group.
+// A member that may not read those offsets cannot use transact.Run.
+func (r *Resolver) HasTransacted(ctx context.Context) (bool, error) {
 	if kgox.IsolationOf(r.client) != kgox.ReadCommitted {
-		return false
+		return false, nil
 	}
 	client, err := sideclient.New(r.client) // the member's hooks expect requests only for its own group
 	if err != nil {
-		return true
+		return false, err
 	}
 	defer client.Close()
 	timeout := request.ListTimeout
@@ -38,7 +38,7 @@ func (r *Resolver) MayHaveTransacted(ctx context.Context) bool {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
 	if errors.Is(err, kerr.GroupIDNotFound) || errors.Is(err, kerr.GroupAuthorizationFailed) {
-		return false
+		return false, nil
 	}
-	return err != nil || len(resp.Topics) > 0
+	return err == nil && len(resp.Topics) > 0, err
 }

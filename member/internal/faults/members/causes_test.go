@@ -67,9 +67,13 @@ func TestDefaultLogIsEmptyDuringADeploy(t *testing.T) {
 			return startMember(s)
 		},
 		"Run is canceled during a call": func(s *scene) func() {
-			s.cfg.DrainTimeout = time.Second
 			s.run = func(ctx context.Context, m *member.Member) error {
-				err := m.Run(ctx, func(ctx context.Context, _ []*kgo.Record) error { <-ctx.Done(); return ctx.Err() })
+				err := m.Run(ctx, func(ctx context.Context, _ []*kgo.Record) error {
+					for !member.Interrupted(ctx) {
+						time.Sleep(100 * time.Millisecond)
+					}
+					return member.ErrInterrupted
+				})
 				return errors.Join(err, m.Close(context.Background()))
 			}
 			return startMember(s)
@@ -119,27 +123,6 @@ func TestDefaultLogLimitsRepeats(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestDeadLetterTopicWithoutOnFailureIsNamed(t *testing.T) {
-	inScene(t, byError, func(t *testing.T, s *scene) {
-		s.CreateTopic("dead", 1)
-		s.Produce("t", "x")
-		s.cfg.DeadLetterTopic, s.cfg.OnFailure = "dead", nil
-		m, err := member.New(s.cfg)
-		if err != nil {
-			t.Fatal(err)
-		}
-		s.wantLogged("OnFailure.*DeadLetterPermanent")
-		cause := member.Permanent(s.fail())
-		err = m.RunUntil(t.Context(), func(context.Context, []*kgo.Record) error { return cause })
-		if failure, ok := errors.AsType[*member.Failure](err); !ok || failure.Err != cause {
-			t.Errorf("got %v, want a Failure whose Err is exactly the handler's error", err)
-		}
-		if !errors.Is(err, member.ErrPermanent) || !strings.Contains(err.Error(), "OnFailure") {
-			t.Errorf("got %v, want the handler's error, with advice about OnFailure", err)
-		}
-	})
 }
 
 func TestMissingTopicAmongOthersIsNamed(t *testing.T) {

@@ -146,9 +146,9 @@ func (c startCase) options() []kgo.Opt {
 		opts = append(opts, kgo.ConsumeResetOffset(offsets[c.reset]))
 	}
 	if c.readCommitted {
-		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+		return append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
-	return opts
+	return append(opts, kgo.FetchIsolationLevel(kgo.ReadUncommitted()))
 }
 
 // firstRecords returns the offsets of the first records that a member and a plain client get.
