@@ -46,7 +46,7 @@
 # Runs use a deterministic copy of Go's runtime: see seeded.sh.
 set -euo pipefail
 source "$(dirname "$0")/linux.sh"
-count=${SEEDS:-${WALKS:-}} default_count=7
+count=${SEEDS:-} default_count=7
 flags=(-test.run 'TestRandomizedRun$' -hours "${HOURS:-1}" -timeouts "${TIMEOUTS:-short}")
 [[ "${FAULTS:-all}" = all ]] || flags+=(-faults "$FAULTS")
 source "$(dirname "$0")/seeds.sh"

@@ -20,7 +20,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
         with:
-          fetch-depth: 0 # scripts/get-plugins.sh needs the commits that the plugins require
+          fetch-depth: 0 # for the latest release, and the commits that the plugins require
           persist-credentials: false
       - uses: ./.github/actions/setup
       - run: .ci/run

@@ -20,6 +20,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
         with:
+          fetch-depth: 0 # for the latest release
           persist-credentials: false
       - uses: ./.github/actions/setup
       # The runner has PostgreSQL and Chromium, but Ubuntu denies Chromium the user namespaces of its sandbox.
@@ -48,18 +49,6 @@ jobs:
         run: |
           seed=$((100000000 + GITHUB_RUN_NUMBER * 10000 + JOB_INDEX * 1000))
           make simulate SEED="$seed" SEEDS=250 HOURS=2 TIMEOUTS="$TIMEOUTS"
-
-  compat:
-    name: Tests of the latest release
-    runs-on: ubuntu-24.04
-    timeout-minutes: 45
-    steps:
-      - uses: actions/checkout@v6
-        with:
-          fetch-depth: 0
-          persist-credentials: false
-      - uses: ./.github/actions/setup
-      - run: make compat
 
   components:
     name: List the components to mutate
@@ -149,6 +138,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
         with:
+          fetch-depth: 0 # for the latest release
           persist-credentials: false
       - uses: ./.github/actions/setup
         with:

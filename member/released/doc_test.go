@@ -2,8 +2,8 @@
 // Each uses only the public API, runs in virtual time, and asserts what its user would see: which records
 // are committed, repeated and dead-lettered, at what cost, and whether the member keeps up.
 //
-// If a change makes a program fail, it breaks users' programs too. Never edit or remove a program to let a
-// change pass, unless the issue for that change says so. That includes the helpers in world_test.go.
+// If a change makes a program fail, it breaks users' programs too. A program changes only together with a
+// changelog entry. That includes the helpers in world_test.go.
 //
 // Costs are upper bounds, so that an improvement needs no edit.
 package released

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -73,8 +74,9 @@ type comparison struct {
 	subject, release *series
 }
 
-// repeat runs both versions until their difference is confirmed or gone.
-func (c comparison) repeat() {
+// compare runs a program with both versions until their difference is confirmed or gone.
+func compare(seed int, subject, release version) comparison {
+	c := comparison{subject: &series{version: subject, seed: seed}, release: &series{version: release, seed: seed}}
 	runsNeeded := map[verdict]int{worse: runsToFail, knownWorse: runsToCount, better: runsToCount}
 	for n := 1; c.subject.extend(n) == nil && c.release.extend(n) == nil; n++ {
 		needed := runsNeeded[c.verdict()]
@@ -82,20 +84,27 @@ func (c comparison) repeat() {
 			needed = max(needed, runsToCount)
 		}
 		if n >= needed {
-			return
+			break
 		}
 	}
+	return c
 }
 
 func (c comparison) hasCPUGrown() bool {
-	if c.verdict() == failed {
+	if c.err() != nil {
 		return false
 	}
 	return slices.Min(c.subject.cpu) > cpuFactor*slices.Max(c.release.cpu)
 }
 
+// err returns the error of the run that ended the comparison, if any.
+func (c comparison) err() error { return cmp.Or(c.subject.err, c.release.err) }
+
 func (c comparison) verdict() verdict {
-	if c.subject.err != nil || c.release.err != nil {
+	if c.isFixed() {
+		return better
+	}
+	if c.err() != nil {
 		return failed
 	}
 	names := worseMeasures(c.subject.runs, c.release.runs)
@@ -110,21 +119,27 @@ func (c comparison) verdict() verdict {
 	return same
 }
 
-func (c comparison) isUnknown(name measureName) bool {
-	if c.subject.version.name != checkout { // the list describes only the checkout
-		return true
+// isFixed reports whether only the release fails the program, as a known difference says.
+func (c comparison) isFixed() bool {
+	if c.subject.err != nil || c.release.err == nil {
+		return false
 	}
+	return slices.ContainsFunc(known, func(d difference) bool { return d.releaseFails && d.covers(c.subject.traits) })
+}
+
+func (c comparison) isUnknown(name measureName) bool {
 	growth := slices.Min(c.subject.values(name)) - slices.Max(c.release.values(name))
 	return !slices.ContainsFunc(known, func(d difference) bool {
-		return growth <= d.allowance(c.release.version.name, name, c.subject.traits)
+		return growth <= d.largest[name] && d.covers(c.subject.traits)
 	})
 }
 
 func (c comparison) details() string {
-	for _, s := range []*series{c.subject, c.release} {
-		if s.err != nil {
-			return s.err.Error()
-		}
+	if c.isFixed() {
+		return ""
+	}
+	if err := c.err(); err != nil {
+		return err.Error()
 	}
 	var parts []string
 	for _, name := range worseMeasures(c.subject.runs, c.release.runs) {
@@ -133,37 +148,18 @@ func (c comparison) details() string {
 	return strings.Join(parts, "; ")
 }
 
-// An outcome holds a program's comparison with each release.
-type outcome struct {
-	comparisons []comparison
-}
-
-func compareAll(seed int, subject version, releases []version) outcome {
-	var o outcome
-	shared := &series{version: subject, seed: seed}
-	for _, release := range releases {
-		c := comparison{subject: shared, release: &series{version: release, seed: seed}}
-		c.repeat()
-		o.comparisons = append(o.comparisons, c)
-	}
-	return o
-}
-
 // String is empty unless the program has failed, is worse off, or takes far more CPU time.
-func (o outcome) String() string {
+func (c comparison) String() string {
 	var lines strings.Builder
-	for _, c := range o.comparisons {
-		if details := c.details(); details != "" {
-			fmt.Fprintf(&lines, "    %s against %s: %s\n", c.verdict(), c.release.version.name, details)
-		}
-		if c.hasCPUGrown() {
-			now, before := slices.Min(c.subject.cpu), slices.Max(c.release.cpu)
-			fmt.Fprintf(&lines, "    CPU time against %s: %.2f s, was %.2f s\n", c.release.version.name, now.Seconds(), before.Seconds())
-		}
+	if details := c.details(); details != "" {
+		fmt.Fprintf(&lines, "    %s: %s\n", c.verdict(), details)
+	}
+	if c.hasCPUGrown() {
+		now, before := slices.Min(c.subject.cpu), slices.Max(c.release.cpu)
+		fmt.Fprintf(&lines, "    CPU time: %.2f s, was %.2f s\n", now.Seconds(), before.Seconds())
 	}
 	if lines.Len() == 0 {
 		return ""
 	}
-	subject := o.comparisons[0].subject
-	return fmt.Sprintf("seed %d: %s\n%s", subject.seed, strings.Join(subject.traits, " "), &lines)
+	return fmt.Sprintf("seed %d: %s\n%s", c.subject.seed, strings.Join(c.subject.traits, " "), &lines)
 }

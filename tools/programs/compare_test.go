@@ -4,8 +4,6 @@ import (
 	"errors"
 	"testing"
 	"time"
-
-	"github.com/groupkit/groupkit/tools/internal/changelog"
 )
 
 // scripted returns a version whose runs have the given results in turn. A nil result fails.
@@ -15,7 +13,7 @@ func scripted(name string, runs ...measurements) version {
 		if run == nil {
 			return result{}, errors.New("a row was lost")
 		}
-		return result{Measures: run}, nil
+		return result{Traits: []string{"style=sink", "fault=flaky", "fault=quota"}, Measures: run}, nil
 	}}
 }
 
@@ -36,12 +34,12 @@ func TestComparisonCountsOnlyDifferencesThatRepeat(t *testing.T) {
 		"more writes, less wait": {[]measurements{{wait: 30, writes: 1000}}, better},
 		"fails once":             {[]measurements{slow, nil, usual}, failed},
 	} {
-		o := compareAll(1, scripted(checkout, c.runs...), []version{scripted("old", usual)})
-		if got := o.comparisons[0].verdict(); got != c.want {
+		compared := compare(1, scripted(checkout, c.runs...), scripted("old", usual))
+		if got := compared.verdict(); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 		wantsError := c.want == worse || c.want == failed
-		if err := summarize([]outcome{o}, []string{"old"}); (err != nil) != wantsError {
+		if err := summarize([]comparison{compared}); (err != nil) != wantsError {
 			t.Errorf("%s: got %v, want an error: %t", name, err, wantsError)
 		}
 	}
@@ -59,59 +57,43 @@ func TestComparisonPrintsCPUTimeThatHasGrown(t *testing.T) {
 	}{
 		{[]time.Duration{5}, ""},
 		{[]time.Duration{9, 1}, ""},
-		{[]time.Duration{9, 6}, "seed 1: \n    CPU time against old: 6.00 s, was 1.00 s\n"},
+		{[]time.Duration{9, 6}, "seed 1: \n    CPU time: 6.00 s, was 1.00 s\n"},
 	} {
-		o := compareAll(1, taking(checkout, c.seconds...), []version{taking("old", 1, 1)})
-		if got := o.String(); got != c.want {
+		compared := compare(1, taking(checkout, c.seconds...), taking("old", 1, 1))
+		if got := compared.String(); got != c.want {
 			t.Errorf("%d s: got %q, want %q", c.seconds, got, c.want)
 		}
-		if err := summarize([]outcome{o}, []string{"old"}); err != nil {
+		if err := summarize([]comparison{compared}); err != nil {
 			t.Errorf("%d s: got %v, want nil", c.seconds, err)
 		}
 	}
 }
 
 func TestKnownDifferenceCoversOnlyWhatItNames(t *testing.T) {
-	d := difference{releases: []string{"old"}, largest: measurements{wait: 60}, programs: "style=sink fault=(outage|quota)"}
-	for _, c := range []struct {
-		release string
-		measure measureName
-		traits  []string
-		want    int
-	}{
-		{"old", wait, []string{"style=sink", "fault=flaky", "fault=quota"}, 60},
-		{"newer", wait, []string{"style=sink", "fault=quota"}, 0},
-		{"old", skipped, []string{"style=sink", "fault=quota"}, 0},
-		{"old", wait, []string{"style=sink", "fault=flaky"}, 0},
-		{"old", wait, []string{"style=sinks", "fault=quota"}, 0},
-	} {
-		if got := d.allowance(c.release, c.measure, c.traits); got != c.want {
-			t.Errorf("%s of %v against %s: got %d, want %d", c.measure, c.traits, c.release, got, c.want)
-		}
-	}
-}
-
-func TestKnownDifferenceEndsAtItsLargestSize(t *testing.T) {
 	listed := known
 	t.Cleanup(func() { known = listed })
-	known = []difference{{releases: []string{"old"}, largest: measurements{skipped: 10}}}
-	release := scripted("old", measurements{skipped: 5})
-	for records, want := range map[int]verdict{15: knownWorse, 16: worse} {
-		o := compareAll(1, scripted(checkout, measurements{skipped: records}), []version{release})
-		if got := o.comparisons[0].verdict(); got != want {
-			t.Errorf("%d skipped records: got %q, want %q", records, got, want)
-		}
-	}
-}
-
-func TestKnownDifferencesAreAnnounced(t *testing.T) {
-	changes, err := changelog.All("../..")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, d := range known {
-		if !changes.Contain(d.sentence) {
-			t.Errorf("%s lacks the sentence %q: announce the change, and quote the whole sentence", changelog.File, d.sentence)
+	const sinks = "style=sink fault=(outage|quota)"
+	usual, limit := measurements{skipped: 5}, measurements{skipped: 10}
+	for name, c := range map[string]struct {
+		difference        difference
+		checkout, release measurements
+		want              verdict
+	}{
+		"its largest size":    {difference{programs: sinks, largest: limit}, measurements{skipped: 15}, usual, knownWorse},
+		"above that size":     {difference{programs: sinks, largest: limit}, measurements{skipped: 16}, usual, worse},
+		"another measure":     {difference{programs: sinks, largest: limit}, measurements{ended: 1}, usual, worse},
+		"another program":     {difference{programs: "style=sink fault=outage", largest: limit}, limit, usual, worse},
+		"a part of a trait":   {difference{programs: "style=sin", largest: limit}, limit, usual, worse},
+		"a fix":               {difference{programs: sinks, releaseFails: true}, usual, nil, better},
+		"an unlisted fix":     {difference{programs: sinks, largest: limit}, usual, nil, failed},
+		"another fix":         {difference{programs: "style=each", releaseFails: true}, usual, nil, failed},
+		"a fix that fails":    {difference{programs: sinks, releaseFails: true}, nil, nil, failed},
+		"a fix that is worse": {difference{programs: sinks, releaseFails: true}, limit, usual, worse},
+	} {
+		known = []difference{c.difference}
+		compared := compare(1, scripted(checkout, c.checkout), scripted("old", c.release))
+		if got := compared.verdict(); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
 }

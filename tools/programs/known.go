@@ -9,23 +9,22 @@ import (
 // known lists the differences from the latest release. Empty it when the next release becomes the baseline.
 var known []difference
 
-// A difference is an intended change that makes some programs worse off.
+// A difference is an intended change that makes some programs worse off, or fixes programs that the release fails.
 type difference struct {
-	sentence string // of the changelog, which announces it
-	releases []string
+	sentence string       // of the changelog, which announces it
 	programs string       // regular expressions, separated by spaces; each must match a whole trait of the program
 	largest  measurements // by how much each measure may grow, in its own unit
+
+	// releaseFails allows the release to fail these programs, as by losing records. The checkout must pass them.
+	releaseFails bool
 }
 
-// allowance returns by how much a program's measure may exceed that of a release.
-func (d difference) allowance(release string, name measureName, traits []string) int {
-	if !slices.Contains(d.releases, release) {
-		return 0
-	}
+// covers reports whether the difference applies to a program.
+func (d difference) covers(traits []string) bool {
 	for pattern := range strings.FieldsSeq(d.programs) {
 		if !slices.ContainsFunc(traits, regexp.MustCompile("^(?:"+pattern+")$").MatchString) {
-			return 0
+			return false
 		}
 	}
-	return d.largest[name]
+	return true
 }

@@ -1,5 +1,5 @@
-// Programs runs the random programs of member/released/random against the checkout and against earlier
-// releases, and fails if a user would be worse off after the upgrade.
+// Programs runs the random programs of member/released/random against the checkout and against the latest
+// release, and fails if a user would be worse off after the upgrade.
 //
 //	make compare-releases SEED=5001 SEEDS=500
 //
@@ -11,7 +11,8 @@
 //	make quick PKG=./member/released/random RUN=TestProgram ARGS='-v -seed 5017 -log'
 //
 // If a difference is intended, list it in known.go, with the changelog sentence that announces it and the most
-// by which each measurement may grow. Never raise a tolerance to let a change pass.
+// by which each measurement may grow. Also list a fix there if the release fails the programs that show it.
+// Never raise a tolerance to let a change pass.
 //
 // If the default seeds miss a regression, add a program that shows it to member/released/random/fixed_test.go,
 // and raise the default of SEEDS in the Makefile to include that program.
@@ -27,31 +28,28 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"syscall"
 
 	"golang.org/x/sync/errgroup"
 )
 
 type config struct {
-	subject  string
-	releases []string
-	seed     int
-	seeds    int
-	workers  int
+	release string
+	seed    int
+	seeds   int
+	workers int
 }
 
 func main() {
 	log.SetFlags(0)
 	var c config
-	flag.StringVar(&c.subject, "subject", checkout, "a release to judge instead of the checkout")
+	flag.StringVar(&c.release, "release", "", "the commit or tag of the release")
 	flag.IntVar(&c.seed, "seed", 1, "the first seed")
 	flag.IntVar(&c.seeds, "seeds", 100, "the number of seeds")
 	flag.IntVar(&c.workers, "workers", runtime.GOMAXPROCS(0), "the number of programs that run at a time")
 	flag.Parse()
-	c.releases = flag.Args()
-	if len(c.releases) == 0 || c.seed < 0 || c.seeds < 1 || c.workers < 1 {
-		log.Fatal("name at least one release, and use positive numbers for -seed, -seeds and -workers")
+	if c.release == "" || c.seed < 0 || c.seeds < 1 || c.workers < 1 {
+		log.Fatal("set -release, and use positive numbers for -seed, -seeds and -workers")
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -70,23 +68,23 @@ func check(ctx context.Context, c config) error {
 		return err
 	}
 	defer os.RemoveAll(scratch)
-	var versions []version
-	for _, name := range slices.Concat([]string{c.subject}, c.releases) {
-		v, err := build(ctx, root, scratch, name)
-		if err != nil {
-			return err
-		}
-		versions = append(versions, v)
+	subject, err := build(ctx, root, scratch, checkout)
+	if err != nil {
+		return err
+	}
+	release, err := build(ctx, root, scratch, c.release)
+	if err != nil {
+		return err
 	}
 
-	outcomes := make([]outcome, c.seeds)
+	comparisons := make([]comparison, c.seeds)
 	var workers errgroup.Group
 	workers.SetLimit(c.workers)
-	for i := range outcomes {
+	for i := range comparisons {
 		workers.Go(func() error {
-			outcomes[i] = compareAll(c.seed+i, versions[0], versions[1:])
+			comparisons[i] = compare(c.seed+i, subject, release)
 			if ctx.Err() == nil {
-				fmt.Print(outcomes[i])
+				fmt.Print(comparisons[i])
 			}
 			return ctx.Err()
 		})
@@ -94,22 +92,18 @@ func check(ctx context.Context, c config) error {
 	if err := workers.Wait(); err != nil {
 		return err
 	}
-	return summarize(outcomes, c.releases)
+	return summarize(comparisons)
 }
 
-// summarize prints a line for each release, and returns an error unless the upgrade is safe.
-func summarize(outcomes []outcome, releases []string) error {
-	passed := true
-	for i, release := range releases {
-		counts := make(map[verdict]int)
-		for _, o := range outcomes {
-			counts[o.comparisons[i].verdict()]++
-		}
-		fmt.Printf("%d programs against %s: %d worse, %d with known differences, %d better, %d failed\n",
-			len(outcomes), release, counts[worse], counts[knownWorse], counts[better], counts[failed])
-		passed = passed && counts[worse]+counts[failed] == 0
+// summarize prints the totals, and returns an error unless the upgrade is safe.
+func summarize(comparisons []comparison) error {
+	counts := make(map[verdict]int)
+	for _, c := range comparisons {
+		counts[c.verdict()]++
 	}
-	if !passed {
+	fmt.Printf("%d programs: %d worse, %d with known differences, %d better, %d failed\n",
+		len(comparisons), counts[worse], counts[knownWorse], counts[better], counts[failed])
+	if counts[worse]+counts[failed] > 0 {
 		return errors.New("restore the released behavior, or list an intended change in tools/programs/known.go")
 	}
 	return nil

@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"time"
 )
@@ -20,13 +19,6 @@ const (
 	programsPackage = "./member/released/random"
 	unreleasedFile  = "unreleased_test.go"
 )
-
-// trustingNil lists the releases that lose records if a canceled handler returns nil. With them, such a loss is
-// measured. With any other version, it fails the run.
-var trustingNil = []string{"153a1e2", "59eaf87", "b3276e33", "55ba338f", "be254bb6", "aacd1e87", "fc8c733c", "64e7f8d4"}
-
-// trustingInterrupted is like trustingNil, for a handler that returns nil because Interrupted is true.
-var trustingInterrupted = slices.Concat(trustingNil, []string{"26b1b8a6"})
 
 // A version is the programs, built against a release or the checkout.
 type version struct {
@@ -61,14 +53,7 @@ func build(ctx context.Context, root, scratch, name string) (version, error) {
 	}
 	fmt.Printf("%s uses franz-go %s\n", name, franzGo)
 
-	var flags []string
-	if slices.Contains(trustingNil, name) {
-		flags = append(flags, "-trusts-nil")
-	}
-	if slices.Contains(trustingInterrupted, name) {
-		flags = append(flags, "-trusts-interrupted")
-	}
-	run := func(seed, repeat int) (result, error) { return runProgram(ctx, binary, seed, repeat, flags...) }
+	run := func(seed, repeat int) (result, error) { return runProgram(ctx, binary, seed, repeat) }
 	return version{name: name, run: run}, nil
 }
 
@@ -91,9 +76,8 @@ func franzGoOf(ctx context.Context, dir string) (string, error) {
 	return string(bytes.TrimSpace(output)), err
 }
 
-func runProgram(ctx context.Context, binary string, seed, repeat int, flags ...string) (result, error) {
+func runProgram(ctx context.Context, binary string, seed, repeat int) (result, error) {
 	cmd := exec.CommandContext(ctx, binary, "-test.run=^TestProgram$", "-test.cpu=1", "-test.timeout=5m", "-seed", strconv.Itoa(seed), "-repeat", strconv.Itoa(repeat))
-	cmd.Args = append(cmd.Args, flags...)
 	output, err := outputOf(cmd)
 	if err != nil {
 		return result{}, err

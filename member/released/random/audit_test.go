@@ -67,14 +67,10 @@ func (r *run) trails() []trail {
 // audit checks and measures a run whose members have stopped.
 func (r *run) audit() result {
 	trails := r.trails()
-	losesCanceled := *trustsNilFlag && r.hidesCancellation()
-	losesInterrupted := *trustsInterruptedFlag && r.onInterrupt == stopsWithNil
-	if !losesCanceled && !losesInterrupted {
-		for id, trail := range trails {
-			r.checkCommit(row(id), trail)
-		}
-		r.checkOrder(trails)
+	for id, trail := range trails {
+		r.checkCommit(row(id), trail)
 	}
+	r.checkOrder(trails)
 	return result{Traits: r.traits(), Measures: r.measure(trails)}
 }
 

@@ -2,8 +2,8 @@
 // and measures what a user would see. A record that is committed unhandled, or stored out of order, fails the run.
 // So does a warning about a mistake that the handler has not made.
 //
-// `make compare-releases` builds the package against earlier releases too, and compares the measurements. It may
-// therefore use only the public API of those releases, except in unreleased_test.go.
+// `make compare-releases` builds the package against the latest release too, and compares the measurements. It may
+// therefore use only the public API of that release, except in unreleased_test.go.
 //
 // To run one program, with its writes and the members' log:
 //

@@ -22,9 +22,6 @@ var (
 	seedFlag   = flag.Uint64("seed", 1, "the seed of TestProgram")
 	repeatFlag = flag.Uint64("repeat", 0, "varies which writes of a flaky destination fail")
 	logFlag    = flag.Bool("log", false, "print its writes and the members' log")
-
-	trustsNilFlag         = flag.Bool("trusts-nil", false, "the library commits the records of a canceled call that returns nil; count them as skipped")
-	trustsInterruptedFlag = flag.Bool("trusts-interrupted", false, "like -trusts-nil, for a call that returns nil because Interrupted is true")
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// This file connects the scenarios to the kgo package of the releases, whose types may not be today's.
+// This file connects the scenarios to the kgo package of the release, whose types may not be today's.
 
 // releaseOpts is Host.Opts for a release.
 func releaseOpts(h *Host, more ...oldkgo.Opt) []oldkgo.Opt {

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	oldkgo "RELEASED_KGO"
-	old "github.com/groupkit/release-COMMIT/member"
-	oldtransact "github.com/groupkit/release-COMMIT/member/transact"
+	old "github.com/groupkit/release/member"
+	oldtransact "github.com/groupkit/release/member/transact"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/kgox"
@@ -14,8 +14,7 @@ import (
 	"github.com/groupkit/groupkit/member/transact"
 )
 
-// This file is compiled once for each release that has package transact.
-func TestTogetherInTransactionsWithRELEASE(t *testing.T) {
+func TestTogetherInTransactions(t *testing.T) {
 	alternateTransactVersions(t, func(ctx context.Context, k *membertest.Kafka, transform transact.Transform) error {
 		dial := kgox.ValueOf[kgox.DialFunc](kgox.Find(k.Client(), "Dialer"), kgo.Dialer)
 		opts := []oldkgo.Opt{

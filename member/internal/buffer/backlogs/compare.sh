@@ -3,7 +3,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../../../.."
 package=member/internal/buffer/backlogs
-release=$PWD/.cache/backlogs/${1:?name a release in simulate/testdata/versions}
+release=$PWD/.cache/backlogs/${1:?name the commit or tag of a release}
 
 franz_go() { go -C "$1" list -m -f '{{(or .Replace .).Version}}' github.com/twmb/franz-go; }
 
