@@ -1,6 +1,0 @@
-package deadletters
-
-// Letter is [Record].
-//
-// Deprecated: Use [Record].
-type Letter = Record
