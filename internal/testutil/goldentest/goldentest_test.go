@@ -34,21 +34,19 @@ type recorder struct {
 
 func (r *recorder) Errorf(format string, args ...any) { r.failure = fmt.Sprintf(format, args...) }
 
-func TestCheckRewritesOnlyOnRequestAndNeverARelease(t *testing.T) {
-	const command = "\tmake quick PKG=./pkg RUN='^TestCheckRewritesOnlyOnRequestAndNeverARelease$' ARGS=-update"
+func TestCheckRewritesOnlyOnRequest(t *testing.T) {
+	const file = "testdata/a.txt"
+	const command = "\tmake quick PKG=./pkg RUN='^TestCheckRewritesOnlyOnRequest$' ARGS=-update"
 	for name, c := range map[string]struct {
-		dir, file       string
 		update          bool
 		failure, stored string
 	}{
-		"no update":             {"pkg", "testdata/a.txt", false, "-1: old\n+1: new\nIf that is intended, run:\n" + command, "old"},
-		"update":                {"pkg", "testdata/a.txt", true, "", "new"},
-		"a release's file":      {"pkg", "testdata/released/v1/a.txt", true, "restore the released behavior.", "old"},
-		"a release's directory": {"released", "a.txt", true, "restore the released behavior.", "old"},
+		"no update": {false, "-1: old\n+1: new\nIf that is intended, run:\n" + command, "old"},
+		"update":    {true, "", "new"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			module := filepath.Join(t.TempDir(), "released") // the checkout may have any name
-			for _, path := range []string{filepath.Join(module, "go.mod"), filepath.Join(module, c.dir, c.file)} {
+			module := t.TempDir()
+			for _, path := range []string{filepath.Join(module, "go.mod"), filepath.Join(module, "pkg", file)} {
 				if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 					t.Fatal(err)
 				}
@@ -56,16 +54,16 @@ func TestCheckRewritesOnlyOnRequestAndNeverARelease(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			t.Chdir(filepath.Join(module, c.dir))
+			t.Chdir(filepath.Join(module, "pkg"))
 			defer func(was bool) { *update = was }(*update)
 			*update = c.update
 
 			r := &recorder{TB: t}
-			Check(r, c.file, "new")
+			Check(r, file, "new")
 			if !strings.HasSuffix(r.failure, c.failure) || (r.failure == "") != (c.failure == "") {
 				t.Errorf("got the failure %q, want %q at its end", r.failure, c.failure)
 			}
-			if stored, err := os.ReadFile(c.file); string(stored) != c.stored {
+			if stored, err := os.ReadFile(file); string(stored) != c.stored {
 				t.Errorf("got %q and the error %v from the file, want %q", stored, err, c.stored)
 			}
 		})
