@@ -87,14 +87,8 @@ func (cfg *Config) checkAutoBalance() error {
 	if cfg.ReplanOnLoad != (LoadPolicy{}) {
 		errs = append(errs, errors.New("the config has both AutoBalance and ReplanOnLoad, but AutoBalance decides when to rebalance: remove one of them"))
 	}
-	if len(cfg.Protocols) > 0 && ignoresWeights(cfg.Protocols[0].Assignor) {
+	if len(cfg.Protocols) > 0 && assignors.Ignores(cfg.Protocols[0].Assignor, assignors.Weights) {
 		errs = append(errs, errors.New("AutoBalance has no effect, because the group prefers the first assignor in Protocols, and that assignor ignores weights: remove Protocols, or list assign.Balanced first"))
 	}
 	return errors.Join(errs...)
-}
-
-// ignoresWeights reports whether a is a built-in assignor that does not use assign.Topic.Weights. A partial
-// one does not count, because released versions accept it with AutoBalance.
-func ignoresWeights(a assign.Assignor) bool {
-	return !assign.IsPartial(a) && assignors.Ignores(a, assignors.Weights)
 }

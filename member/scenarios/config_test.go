@@ -172,7 +172,7 @@ func TestNewRejectsAutoBalanceWithEachAssignorThatIgnoresWeights(t *testing.T) {
 		assign.Range(), assign.RoundRobin(), assign.Sticky(), assign.CooperativeSticky(),
 		assign.Rendezvous{}, &assign.Rendezvous{}, assign.Failover{}, &assign.Failover{},
 	} {
-		for _, assignor := range []assign.Assignor{builtIn, assign.LimitMoves(builtIn, 1)} {
+		for _, assignor := range []assign.Assignor{builtIn, assign.LimitMoves(builtIn, 1), assign.Partial(builtIn)} {
 			cfg := member.Config{Group: "g", Topics: []string{"t"}, AutoBalance: true}
 			cfg.Protocols = []member.Protocol{{Assignor: assignor}}
 			wantRejected(t, cfg, "that assignor ignores weights")
