@@ -15,8 +15,7 @@ type Traits struct {
 
 	// MaxPartitions caps the number of partitions assigned to the member, and
 	// MaxWeight caps their total weight; 0 means no cap. See assign.Member. Only
-	// [assign.Balanced] applies the caps, and a leader that runs an older
-	// version of this package ignores them.
+	// [assign.Balanced] applies the caps.
 	//
 	// A cap is exceeded if no member has room, so a lone member gets all
 	// partitions. For a hard cap, use an assignor that leaves the excess partitions

@@ -23,7 +23,7 @@ type LoadContext struct {
 // A PartitionState says whether more capacity would reduce a partition's lag.
 type PartitionState uint8
 
-// The states. Members of earlier releases report none.
+// The states. A stored entry with three fields has none.
 const (
 	Unreported PartitionState = iota
 	Running                   // however slowly
@@ -62,7 +62,7 @@ func (m OffsetMetadata) WithLoadContext(c LoadContext) OffsetMetadata {
 
 // LoadContext returns the meter entry, which is zero if it is missing or invalid. It ignores further fields.
 func (m OffsetMetadata) LoadContext() LoadContext {
-	const required = 3 // earlier releases write no more
+	const required = 3 // stored entries may have no more
 	var numbers [5]uint64
 	text := m.value(keys.meter)
 	for i := range numbers {

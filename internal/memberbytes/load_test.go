@@ -51,7 +51,7 @@ func TestTheLoadOfB3276e33IsReadAndWritten(t *testing.T) {
 	}
 }
 
-// Released members read the first 13 bytes of a value of at most 64 characters.
+// Readers need only the first 13 bytes of a value of at most 64 characters.
 func TestASizingExtendsTheReleasedLoad(t *testing.T) {
 	const released, extended = "AQJrSdIAmAB4AIAAAw", "AQJrSdIAmAB4AIAAAwAGAAl8AAAHkAAAPAAB"
 	load := Load{At: time.Unix(1_800_000_000, 0), Rate: 64, Cost: 0.25, Error: 0.03, Slots: 1, Limit: KnownLimit}

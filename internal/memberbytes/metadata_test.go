@@ -14,7 +14,7 @@ const (
 	writer OffsetMetadata = "m"
 )
 
-// Released versions sort the entries, and need fence to come first and partitions last.
+// Restore sorts the entries, and readers need fence to come first and partitions last.
 func TestMetadataKeysSortBetweenFenceAndPartitions(t *testing.T) {
 	design, err := os.ReadFile("../../DESIGN.md")
 	if err != nil {
@@ -121,7 +121,7 @@ func TestRestore(t *testing.T) {
 	}
 }
 
-// Released members read the partition count from the end of the metadata.
+// The partition count is read from the end of the metadata.
 func TestMarkMovedKeepsOtherEntriesReadable(t *testing.T) {
 	got := OffsetMetadata("a groupkit.fence=7 groupkit.partitions=2").MarkMoved("OLD").MarkMoved("NEW")
 	if want := OffsetMetadata("a groupkit.fence=7 groupkit.moved=NEW groupkit.partitions=2"); got != want {

@@ -26,7 +26,7 @@ func (p *Policy) waits(part *partition) bool {
 }
 
 // isStuck reports whether a partition has lag, and is blocked or paused. If its owner cannot say, because
-// it is of an earlier release or commits fail, only the time since its last commit can tell.
+// its stored report has no state or commits fail, only the time since its last commit can tell.
 func (p *Policy) isStuck(part *partition) bool {
 	if part.context.State == memberbytes.Unreported || part.staleState {
 		return p.observed-part.movedAt > p.commitWindow
