@@ -7,7 +7,13 @@ import (
 )
 
 // known lists the differences from the latest release. Empty it when the next release becomes the baseline.
-var known []difference
+var known = []difference{
+	{
+		sentence:     "If a handler may have stopped early, rolled back or lost output, only the records that it has marked with `Progress` count.",
+		programs:     "mistaken=true",
+		releaseFails: true,
+	},
+}
 
 // A difference is an intended change that makes some programs worse off, or fixes programs that the release fails.
 type difference struct {

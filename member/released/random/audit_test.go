@@ -83,7 +83,7 @@ func (r *run) checkCommit(id row, t trail) {
 		r.t.Fatalf("row %d was committed, but never stored", id)
 	case stored.After(committed) && !t.moved:
 		r.t.Fatalf("row %d was committed %s before it was stored", id, stored.Sub(committed))
-	case r.style == forwarding && !t.forwarded:
+	case (r.style == forwarding || r.style == unchecked) && !t.forwarded:
 		r.t.Fatalf("row %d was committed without its output", id)
 	}
 }

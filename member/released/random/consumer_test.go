@@ -74,6 +74,10 @@ func (c *consumer) onFailure(ctx context.Context, f member.Failure) member.Decis
 
 func (c *consumer) run(ctx context.Context, m *member.Member) error {
 	handle := c.handler(m)
+	if c.usesRun {
+		err := m.Run(ctx, handle)
+		return errors.Join(err, m.Close(context.Background()))
+	}
 	if !c.stateful {
 		return m.RunUntil(ctx, handle)
 	}
@@ -102,6 +106,14 @@ func (c *consumer) handler(m *member.Member) member.Handler {
 		return member.Each(c.writeOne)
 	case checkpointed, flushed, summarized:
 		return c.wrap(c.writeAndFinish)
+	case rollingBack:
+		return c.wrap(c.writeInTransaction)
+	case unchecked:
+		return member.Each(func(ctx context.Context, r *kgo.Record) error {
+			m.Client().Produce(ctx, &kgo.Record{Topic: "out", Value: r.Value}, nil)
+			time.Sleep(20 * time.Millisecond) // longer than the producer lingers
+			return c.writeOne(ctx, r)
+		})
 	case deferred:
 		return c.wrap(c.writeLater)
 	case forwarding:
@@ -205,6 +217,15 @@ func (c *consumer) writeAndFinish(ctx context.Context, records []*kgo.Record) er
 		return c.store.work(ctx, time.Duration(c.countTenants(records))*50*time.Millisecond)
 	}
 	return c.store.work(ctx, time.Duration(len(records))*c.latency)
+}
+
+// writeInTransaction stores its records only if Each succeeds for all of them.
+func (c *consumer) writeInTransaction(ctx context.Context, records []*kgo.Record) error {
+	if err := member.Each(c.store.try)(ctx, records); err != nil {
+		return err
+	}
+	c.store.commit(records)
+	return nil
 }
 
 func (c *consumer) countTenants(records []*kgo.Record) int {

@@ -44,5 +44,8 @@ func programOf(seed uint64) program {
 	if seed%20 == 5 {
 		return drawInterrupted(r)
 	}
+	if seed%10 == 7 {
+		return drawMistaken(r)
+	}
 	return draw(r)
 }

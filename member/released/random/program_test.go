@@ -22,6 +22,8 @@ const (
 	summarized   style = "summarized-each"   // its wrapper takes time for each tenant in the call
 	deferred     style = "defer"
 	forwarding   style = "produce"
+	rollingBack  style = "transaction-around-each" // an error of Each rolls back all its records
+	unchecked    style = "client-produce"          // it produces through the client without a promise, and continues to work
 )
 
 // A policy is the program's OnFailure.
@@ -42,18 +44,19 @@ const (
 type fault string
 
 const (
-	oneBadRow   fault = "one-bad-row"
-	someBadRows fault = "some-bad-rows" // 1%
-	manyBadRows fault = "many-bad-rows" // 5%
-	badRun      fault = "bad-run"       // 60 consecutive rows
-	lateRows    fault = "late-rows"     // 1% are rejected for their first 3 s, as if their parent row were missing
-	outage      fault = "outage"        // for outageTime
-	shardDown   fault = "shard-down"    // likewise, for every other partition
-	quota       fault = "quota"         // one write per quotaInterval, in bursts of five
-	flaky       fault = "flaky"         // a fifth of the writes fail
-	sizeLimit   fault = "size-limit"    // 80 rows per write
-	slowdowns   fault = "slowdowns"     // everything takes four times as long for half of the time
-	hang        fault = "hang"          // writes wait for hangTime, from just before the change
+	oneBadRow    fault = "one-bad-row"
+	someBadRows  fault = "some-bad-rows" // 1%
+	manyBadRows  fault = "many-bad-rows" // 5%
+	badRun       fault = "bad-run"       // 60 consecutive rows
+	lateRows     fault = "late-rows"     // 1% are rejected for their first 3 s, as if their parent row were missing
+	outage       fault = "outage"        // for outageTime
+	shardDown    fault = "shard-down"    // likewise, for every other partition
+	quota        fault = "quota"         // one write per quotaInterval, in bursts of five
+	flaky        fault = "flaky"         // a fifth of the writes fail
+	sizeLimit    fault = "size-limit"    // 80 rows per write
+	slowdowns    fault = "slowdowns"     // everything takes four times as long for half of the time
+	deniedOutput fault = "denied-output" // for outageTime
+	hang         fault = "hang"          // writes wait for hangTime, from just before the change
 )
 
 // A reaction is what user code does when its context is canceled.
@@ -84,6 +87,7 @@ const (
 	join    change = "join"
 	deploy  change = "deploy"  // a member joins, and then the first shuts down
 	restart change = "restart" // the other way round
+	pause   change = "pause"   // for ten seconds
 )
 
 // A program is everything that a seed decides. Zero values select the library's defaults.
@@ -91,6 +95,8 @@ type program struct {
 	style       style
 	byKey       bool
 	stateful    bool          // RunPartitions
+	usesRun     bool          // Run and Close, instead of RunUntil
+	isMistaken  bool          // see drawMistaken
 	timeout     time.Duration // of a wrapper
 	joinsError  bool          // with one of its own, so that nothing that Each has finished counts
 	maxBatch    int
@@ -212,6 +218,53 @@ func drawInterrupted(r *rand.Rand) program {
 	return p
 }
 
+// drawMistaken returns a program that loses records if the member believes all that it returns or marks.
+func drawMistaken(r *rand.Rand) program {
+	var p program
+	switch r.IntN(5) {
+	case 0:
+		p = drawInterrupted(r)
+		p.onInterrupt = stopsWithNil
+		p.change = pick(r, pause, pause, restart)
+	case 1:
+		p = drawCanceled(r)
+		p.style = loop
+		p.onCancel = continues
+		p.marks = true
+	case 2:
+		p = drawCanceled(r)
+		p.style = pick(r, loop, each)
+		p.onCancel = returnsNil
+		p.change = restart
+		p.stallTimeout = pick(r, 0, 3*time.Second)
+	case 3:
+		p = drawHealthy(r, rollingBack)
+		p.faults = []fault{pick(r, oneBadRow, someBadRows, lateRows, flaky)}
+	case 4:
+		p = drawHealthy(r, unchecked)
+		p.faults = []fault{deniedOutput}
+		p.outageTime = 10 * time.Second
+	}
+	p.isMistaken = true
+	p.stateful = !p.byKey && r.IntN(3) == 0
+	p.usesRun = !p.stateful && r.IntN(2) == 0
+	return p
+}
+
+// drawHealthy returns a program without faults that retries all but bad rows.
+func drawHealthy(r *rand.Rand, s style) program {
+	return program{
+		style:      s,
+		maxBatch:   pick(r, 50, 1000),
+		policy:     permanent,
+		partitions: pick(r, 1, 6),
+		live:       pick(r, true, false),
+		change:     pick(r, steady, deploy),
+		changeAt:   5 * time.Second,
+		latency:    pick(r, 2*time.Millisecond, 10*time.Millisecond),
+	}
+}
+
 // hidesInterruption reports whether the handler returns nil with unmarked records after Interrupted returned true.
 func (p program) hidesInterruption() bool {
 	return p.onInterrupt == stopsWithNil || p.repeatsInterruptedWork()
@@ -234,7 +287,8 @@ func (p program) has(f fault) bool { return slices.Contains(p.faults, f) }
 // traits describes the program. The known differences in tools/programs select programs by these.
 func (p program) traits() []string {
 	traits := slices.Concat(
-		trait("style", p.style), trait("by-key", p.byKey), trait("stateful", p.stateful), trait("timeout", p.timeout), trait("joins-error", p.joinsError),
+		trait("style", p.style), trait("by-key", p.byKey), trait("stateful", p.stateful), trait("run", p.usesRun), trait("mistaken", p.isMistaken),
+		trait("timeout", p.timeout), trait("joins-error", p.joinsError),
 		trait("batch", p.maxBatch), trait("batch-wait", p.batchWait), trait("tenants", p.tenants), trait("on-cancel", p.onCancel),
 		trait("on-interrupt", p.onInterrupt), trait("marks", p.marks), trait("repeats-interrupted", p.repeatsInterruptedWork()),
 		trait("policy", p.policy), trait("retry-topic", p.retryTopic), trait("attempts", p.attempts), trait("backoff", p.backoff),

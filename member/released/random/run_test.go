@@ -12,7 +12,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
@@ -80,6 +83,9 @@ func (r *run) consume() {
 	if !r.live {
 		r.produce(rows)
 	}
+	if r.has(deniedOutput) {
+		r.denyOutput()
+	}
 	r.startMember()
 	for elapsed := time.Duration(0); elapsed < horizon && !r.isFinished(); elapsed += time.Second {
 		r.produce(rowsPerSecond)
@@ -94,6 +100,11 @@ func (r *run) consume() {
 	r.stopping.Wait()
 	r.noteCommits()
 	r.consumer.background.Wait()
+}
+
+func (r *run) denyOutput() {
+	denial := r.kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: "out", Err: kerr.TopicAuthorizationFailed, Count: -1})
+	time.AfterFunc(r.outageTime, denial.Remove)
 }
 
 // produce adds up to n rows.
@@ -113,6 +124,7 @@ func (r *run) changeGroup(sinceChange time.Duration) {
 		join:    {r.startMember},
 		deploy:  {r.startMember, r.stopMember},
 		restart: {r.stopMember, r.startMember},
+		pause:   {r.started[0].PauseAll, r.started[0].ResumeAll},
 	}
 	for i, step := range steps[r.change] {
 		if sinceChange == time.Duration(i)*10*time.Second {

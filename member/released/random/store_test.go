@@ -62,6 +62,19 @@ func (s *store) work(ctx context.Context, d time.Duration) error {
 }
 
 func (s *store) write(ctx context.Context, records []*kgo.Record) error {
+	if err := s.attempt(ctx, records); err != nil {
+		return err
+	}
+	s.commit(records)
+	return nil
+}
+
+// try writes a record in an open transaction.
+func (s *store) try(ctx context.Context, r *kgo.Record) error {
+	return s.attempt(ctx, []*kgo.Record{r})
+}
+
+func (s *store) attempt(ctx context.Context, records []*kgo.Record) error {
 	if err := s.work(ctx, s.latency); err != nil {
 		return err
 	}
@@ -77,10 +90,14 @@ func (s *store) write(ctx context.Context, records []*kgo.Record) error {
 	if *logFlag {
 		fmt.Printf("%s: write of %d rows from %d: %v\n", time.Since(s.began).Round(time.Millisecond), len(batch), batch[0], err)
 	}
-	if err != nil {
-		return err
-	}
-	for _, r := range batch {
+	return err
+}
+
+func (s *store) commit(records []*kgo.Record) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, record := range records {
+		r := rowOf(record)
 		if !s.storedAt[r].IsZero() {
 			s.duplicates++
 			continue
@@ -88,7 +105,6 @@ func (s *store) write(ctx context.Context, records []*kgo.Record) error {
 		s.storedAt[r] = time.Now()
 		s.order = append(s.order, r)
 	}
-	return nil
 }
 
 func (s *store) check(batch []row) error {

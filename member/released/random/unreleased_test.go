@@ -45,6 +45,21 @@ func TestInterruptedCallsLoseNoRecordInRandomPrograms(t *testing.T) {
 	wantNoLoss(t, drawInterrupted, randomtest.Size(3, 30))
 }
 
+// The audit fails a run that has lost a row. StallLeave may end a member.
+func TestMistakesLoseNoRecordInRandomPrograms(t *testing.T) {
+	for seed := range uint64(randomtest.Size(3, 20)) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			random := rand.New(rand.NewPCG(seed, 3))
+			measures := execute(t, drawMistaken(random), random, nil).Measures
+			for _, name := range []string{"skipped", "dead-lettered"} {
+				if measures[name] != 0 {
+					t.Errorf("%s: got %d, want 0", name, measures[name])
+				}
+			}
+		})
+	}
+}
+
 func wantNoLoss(t *testing.T, draw func(*rand.Rand) program, seeds int) {
 	for seed := range uint64(seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
