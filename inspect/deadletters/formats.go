@@ -52,7 +52,7 @@ func formatOf(r *kgo.Record) format {
 func (record *Record) readGroupkit() {
 	h := headers(record.Record.Headers)
 	if topic := h.text(memberbytes.LetterTopic); topic != nil {
-		// The first release wrote fewer headers, so earlier ones must not fill the gaps.
+		// A stored record may lack the last three headers, and those of an earlier failure must not fill the gaps.
 		latest := h[h.last(memberbytes.LetterTopic):]
 		record.Origin = originOf(topic, h.decimal(memberbytes.LetterPartition), h.decimal(memberbytes.LetterOffset), latest.decimal(memberbytes.LetterTime))
 		record.Group = latest.text(memberbytes.LetterGroup)

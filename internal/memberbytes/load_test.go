@@ -40,7 +40,7 @@ func TestALoadCoexistsWithTheOtherEntries(t *testing.T) {
 	}
 }
 
-func TestTheLoadOfB3276e33IsReadAndWritten(t *testing.T) {
+func TestStoredLoadOf13BytesIsReadAndWritten(t *testing.T) {
 	const entry = " groupkit.load=AR5rSdIAmAB4AIwAAw"
 	want := Load{At: time.Unix(1_800_000_000, 0), Rate: 64, Cost: 0.25, Error: 0.03, Slots: 8, Limit: KnownLimit, Keyed: true, Failing: true, Inherited: true}
 	if got, ok := OffsetMetadata("m groupkit.fence=7" + entry + " groupkit.partitions=12").Load(); !ok || got != want {
