@@ -21,7 +21,6 @@ import (
 type release string
 
 const (
-	withToken    release = "token" // under Lead, without a claim
 	withClaim    release = "claim" // under Lead
 	inBetween    release = "between"
 	withElect    release = "elect"
@@ -31,18 +30,12 @@ const (
 	withTasks    release = "tasks"
 )
 
-// lockedOut is the error of withToken.
-const lockedOut = "a later leader has written"
-
 // TestLeaderManual runs the samples of the pages on Lead and Elect, and follows their steps.
 func TestLeaderManual(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	l := newLab(t, ".", writeProgram(t, "report.go"))
 	for name, test := range map[string]func(*service){
-		"adding the claim, leader last":     addClaimLeaderLast,
-		"adding the claim, leader first":    addClaimLeaderFirst,
-		"rolling the claim back":            rollBackClaim,
 		"from Lead to Elect and back":       moveToElectAndBack,
 		"from Lead to Elect directly":       moveToElectDirectly,
 		"a blocked run fails":               blockReport,
@@ -62,42 +55,6 @@ func TestLeaderManual(t *testing.T) {
 			})
 		})
 	}
-}
-
-func addClaimLeaderLast(s *service) {
-	leader, follower := s.start(withToken), s.start(withToken)
-	before := s.awaitReport(leader)
-	if after := s.awaitReport(s.deploy(withClaim, follower, leader)...); after <= before {
-		s.t.Errorf("got the claim %d after the token %d, want a higher number", after, before)
-	}
-	s.wantOverlap(false)
-}
-
-func addClaimLeaderFirst(s *service) {
-	leader, old := s.start(withClaim), s.start(withToken)
-	nextToken := parseNumber(s.t, s.assigned(old, "generation")) + 1
-	s.raiseClaim(leader, nextToken)
-	terminate(s.t, leader)
-	if got := s.awaitReport(old); got != nextToken {
-		s.t.Errorf("the old code wrote with %d, want its predecessor's number %d", got, nextToken)
-	}
-
-	leader = s.deploy(withClaim, old)[0]
-	s.awaitReport(s.deploy(withClaim, lockOut(s, leader))...)
-}
-
-func rollBackClaim(s *service) {
-	old := lockOut(s, s.start(withClaim))
-	s.db.exec(`DELETE FROM fences WHERE job = 'report'`)
-	s.awaitReport(old)
-}
-
-// lockOut replaces a leader whose claims have run ahead by a process with the old code.
-func lockOut(s *service, leader *child) (old *child) {
-	s.raiseClaim(leader, 100)
-	old = s.deploy(withToken, leader)[0]
-	old.awaitOutput(s.t, lockedOut)
-	return old
 }
 
 func moveToElectAndBack(s *service) {
@@ -296,15 +253,6 @@ func (s *service) awaitReport(processes ...*child) (number int64) {
 		return number > 0
 	})
 	return number
-}
-
-// raiseClaim makes the leader claim a number, as restarts of its Lead would.
-func (s *service) raiseClaim(leader *child, number int64) {
-	s.awaitReport(leader)
-	s.db.exec(fmt.Sprint("UPDATE fences SET token = ", number-1))
-	if got := s.awaitReport(leader); got != number {
-		s.t.Fatalf("the leader wrote under the number %d after its claim was replaced, want %d", got, number)
-	}
 }
 
 var jobLine = regexp.MustCompile(`job \d+ (began|ended)`)
