@@ -23,7 +23,7 @@ func TestTheNextTokenExceedsAllStoredOnes(t *testing.T) {
 		"replaced, and rebalanced since":  {1, 3, []string{"gone" + fence + "2"}, 3},
 		"second term after replacement":   {3, 3, []string{"a" + fence + "58", "a" + fence + "57"}, 61},
 		"generation has caught up":        {100, 100, []string{"a" + fence + "99"}, 100},
-		"metadata of 153a1e2 and of kgo":  {5, 5, []string{"kgo-0a1b2c"}, 5},
+		"metadata without a token":        {5, 5, []string{"kgo-0a1b2c"}, 5},
 		"further entries":                 {1, 1, []string{"gone" + fence + "57 groupkit.partitions=8"}, 58},
 		"malformed":                       {5, 5, []string{fence, fence + "x", "a" + fence + "-7", "a" + fence + "9223372036854775807", "a" + fence + "99999999999999999999"}, 5},
 	} {

@@ -3,7 +3,7 @@
 //
 // Input comes from other processes, of any client and version, and is untrusted.
 // Decoding is bounded, and never panics. User data that cannot be decoded reads as
-// empty. Released versions must be able to read everything that is encoded here.
+// empty. The latest release must be able to read everything that is encoded here.
 //
 // The package does no I/O.
 package groupmeta
