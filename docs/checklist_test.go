@@ -22,9 +22,7 @@ func checklistConfig() member.Config {
 		Group:           "billing",
 		Topics:          []string{"orders"},
 		HandOver:        true,
-		StallTimeout:    5 * time.Minute,
 		DeadLetterTopic: "orders.dead",
-		OnFailure:       member.DeadLetterPermanent,
 		HooksConfig:     member.HooksConfig{Announce: true},
 	}
 }
@@ -37,8 +35,8 @@ func TestChecklistConfigIsThatOfThePage(t *testing.T) {
 	fields := regexp.MustCompile(`(?s)member\.Config\{\n(.*?)HooksConfig:`)
 	words := func(text string) string {
 		found := fields.FindStringSubmatch(text)
-		if found == nil || !strings.Contains(found[1], "OnFailure:") {
-			t.Fatal("got no member.Config with OnFailure before HooksConfig, want one")
+		if found == nil || !strings.Contains(found[1], "DeadLetterTopic:") {
+			t.Fatal("got no member.Config with DeadLetterTopic before HooksConfig, want one")
 		}
 		return strings.Join(strings.Fields(found[1]), " ")
 	}

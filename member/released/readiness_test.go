@@ -47,16 +47,6 @@ func TestReadinessSurvivesADeadLetterAfterASuccess(t *testing.T) {
 	})
 }
 
-func TestReadinessIgnoresFailuresWithoutStallTimeout(t *testing.T) {
-	run(t, 1, func(w *world) {
-		w.produce(1)
-		m := w.start(member.Config{OnFailure: always(member.Retry)}, func(context.Context, []*kgo.Record) error { return errDown })
-		time.Sleep(2 * time.Minute)
-		w.wantReady(m)
-		w.wantError(m.Health().Err, errDown)
-	})
-}
-
 func TestReadinessEndsAfterStallTimeoutAndReturnsWithProgress(t *testing.T) {
 	run(t, 1, func(w *world) {
 		w.produce(10)

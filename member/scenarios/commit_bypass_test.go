@@ -56,6 +56,8 @@ func TestACommitThroughTheClientIsReportedAndRepaired(t *testing.T) {
 					t.Errorf("got committed offset %d (%v), want 3", got, err)
 				}
 
+				produce(t, cluster, 1, 1) // so that the handler has finished a record
+				committedAt(t, r, 4)
 				failing.Store(true)
 				produce(t, cluster, 1, 1)
 				r.await(t, member.EventHandlerFailed)

@@ -118,7 +118,7 @@ func TestABlockedPartitionIsReported(t *testing.T) {
 		"handler fails by key": {failingHandler(member.ByKey), member.BlockedByFailure, "the database is down", 4},
 		"fetches time out":     {timedOutFetches, member.BlockedByFetch, "get no response", 4},
 		"fetch errors hidden":  {failingRequests(kerr.KafkaStorageError, nil, kmsg.Fetch), member.BlockedByFetch, "return no records", 4},
-		"leader unavailable":   {failingRequests(kerr.LeaderNotAvailable, nil, kmsg.Fetch, kmsg.ListOffsets), member.BlockedByFetch, "lag is unknown", 0},
+		"leader unavailable":   {failingRequests(kerr.LeaderNotAvailable, nil, kmsg.Fetch, kmsg.ListOffsets), member.BlockedByFetch, "lag is unknown", -1},
 		"hanging transaction":  {hangingTransaction, member.BlockedByTransaction, "open since offset 0", 5},
 		"oversized batch":      {oversizedBatch, member.BlockedByFetch, "MaxDecompressBatchBytes", 5},
 		"commits fail":         {failingRequests(kerr.OffsetMetadataTooLarge, nil, kmsg.OffsetCommit), member.BlockedByCommit, "OFFSET_METADATA_TOO_LARGE", 0},
@@ -148,7 +148,7 @@ func TestABlockedPartitionIsReported(t *testing.T) {
 				if test.want == member.BlockedByFailure { // the handler has not finished any record
 					early = member.HealthStarting
 				}
-				check(early, max(0, test.lag-3))
+				check(early, max(min(test.lag, 0), test.lag-3))
 				kafka.Produce("t", "2", "3", "4")
 				time.Sleep(2 * time.Minute)
 				check(member.HealthStalled, test.lag)

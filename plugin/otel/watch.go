@@ -26,7 +26,7 @@ var healthStates = []member.HealthState{member.HealthJoining, member.HealthStart
 //
 //	groupkit.health           1 for the member's state and 0 for the others, by groupkit.health
 //	groupkit.ready            1 while member.Health.Ready is true, else 0
-//	groupkit.handler.lag      offsets between the position and the end of the partition
+//	groupkit.handler.lag      offsets between the position and the end of the partition, if known
 //	groupkit.handler.paused   1 from Pause to Resume
 //	groupkit.handler.blocked  seconds without progress, by groupkit.cause, a member.Blocker; present
 //	                          only while the partition is blocked
@@ -87,7 +87,9 @@ func Watch(m *member.Member, options ...Option) (metric.Registration, error) {
 		}
 		for _, p := range m.Partitions() {
 			where := metric.WithAttributes(group, semconv.MessagingDestinationName(p.Topic), partitionAttr(p.Partition))
-			to.ObserveInt64(lag, p.Lag, where)
+			if p.Lag >= 0 {
+				to.ObserveInt64(lag, p.Lag, where)
+			}
 			to.ObserveInt64(paused, number(p.Paused), where)
 			if measured {
 				to.ObserveFloat64(partitionDemand, p.Demand, where)

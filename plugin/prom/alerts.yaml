@@ -3,9 +3,9 @@
 groups:
   - name: groupkit-members
     rules:
-      # Summed, so that alternating between these states does not restart the five minutes.
+      # A blocked partition makes its member unready too, and has an alert of its own.
       - alert: MemberNotReady
-        expr: groupkit_ready == 0
+        expr: groupkit_ready == 0 unless ignoring (topic, partition, cause) groupkit_handler_blocked_seconds > 240
         for: 5m
         labels:
           severity: page

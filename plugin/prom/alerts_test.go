@@ -251,14 +251,14 @@ func TestAlertsFireForStuckMembersOnly(t *testing.T) {
 		{"outage with StallTimeout", func(s *scene) {
 			s.failAndDecide(member.Retry)
 			s.cfg.StallTimeout = 5 * time.Minute
-		}, []string{blocked(member.BlockedByFailure), notReady}},
+		}, []string{blocked(member.BlockedByFailure)}},
 		{"handler hangs", func(s *scene) {
 			s.handle = func(ctx context.Context, _ *kgo.Record) error { <-ctx.Done(); return ctx.Err() }
 		}, []string{blocked(member.BlockedByStall)}},
 		{"handler hangs with StallTimeout", func(s *scene) {
 			s.cfg.StallTimeout = time.Minute
 			s.handle = func(ctx context.Context, _ *kgo.Record) error { <-ctx.Done(); return ctx.Err() }
-		}, []string{blocked(member.BlockedByStall), notReady}},
+		}, []string{blocked(member.BlockedByStall)}},
 		{"Run has returned", func(s *scene) {
 			s.failAndDecide(member.StopMember)
 			s.started = func(m *membertest.Member) {

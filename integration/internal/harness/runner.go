@@ -3,6 +3,7 @@ package harness
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"testing"
@@ -122,7 +123,7 @@ func StartBatchHandler(t *testing.T, c *cluster.Cluster, group, topic, name stri
 	r := &Runner{Name: name, done: make(chan struct{})}
 	cfg := member.Config{
 		Group: group, Topics: []string{topic},
-		HooksConfig:    member.HooksConfig{OnEvent: r.Events.Add},
+		HooksConfig:    member.HooksConfig{OnEvent: r.Events.Add, Logger: slog.New(slog.DiscardHandler)},
 		CommitInterval: 50 * time.Millisecond,
 		Client: []kgo.Opt{
 			kgo.SeedBrokers(c.Seeds()...), LongSession, kgo.HeartbeatInterval(200 * time.Millisecond),

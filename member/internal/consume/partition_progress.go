@@ -215,7 +215,8 @@ func (p *partition) status(facts blocked.Facts, limits blocked.Limits) Status {
 	if from < 0 && p.watched.estimate != nil {
 		from = *p.watched.estimate
 	}
-	if from >= 0 {
+	s.Lag = -1
+	if from >= 0 && s.HighWatermark >= 0 {
 		s.Lag = max(0, s.HighWatermark-from)
 	}
 	return s

@@ -66,12 +66,12 @@ func TestReadinessNeedsAFinishedRecordAfterAFailure(t *testing.T) {
 	}
 }
 
-func TestReadinessIgnoresFailuresWithoutStallTimeout(t *testing.T) {
+func TestReadinessNeedsAFinishedRecordWithoutStallTimeoutToo(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
 		cfg := probed(member.ByPartition, member.Retry)
 		cfg.StallTimeout = 0
 		m := w.Start(cfg, func(context.Context, []*kgo.Record) error { return errDown })
-		wantReadiness(t, m, "after failures", nil)
+		wantReadiness(t, m, "after failures", errDown)
 	})
 }
 
@@ -113,18 +113,18 @@ type unreadable struct{ stateless }
 
 func (unreadable) Start(context.Context, member.FencingToken) (int64, error) { return 0, errDown }
 
-func TestReadinessNeedsEveryPartitionToStartOnlyWithStallTimeout(t *testing.T) {
+func TestReadinessNeedsEveryPartitionToStart(t *testing.T) {
 	open := func(_ context.Context, p member.Partition) (member.PartitionHandler, error) {
 		if p.Topic == "out" {
 			return unreadable{}, nil
 		}
 		return stateless(func(context.Context, []*kgo.Record) error { return nil }), nil
 	}
-	for timeout, want := range map[time.Duration]error{0: nil, time.Hour: errDown} {
+	for _, timeout := range []time.Duration{0, time.Hour} {
 		inWorld(t, 1, func(t *testing.T, w *world) {
 			cfg := member.Config{Group: "g", Topics: []string{"in", "out"}, StallTimeout: timeout}
 			m := w.StartFunc(cfg, func(ctx context.Context, m *member.Member) error { return m.RunPartitions(ctx, open) })
-			wantReadiness(t, m, "with StallTimeout "+timeout.String(), want)
+			wantReadiness(t, m, "with StallTimeout "+timeout.String(), errDown)
 		})
 	}
 }

@@ -85,6 +85,9 @@ func (em *Emitter) deliver(e Event) {
 		logger = withClient(logger, s, e.Kind)
 	}
 	ctx := context.Background()
+	if e.isAlwaysLogged() {
+		ctx = context.WithValue(ctx, unlimitedKey{}, true)
+	}
 	if level := e.level(identity != nil && s.Instance == "" && !em.cfg.ConsumerProtocol); logger.Enabled(ctx, level) {
 		logger.LogAttrs(ctx, level, em.cfg.Name+" "+string(e.Kind), e.attrs(em.cfg.ErrAttrs)...)
 	}
@@ -145,6 +148,7 @@ func (em *Emitter) Close(cause error) {
 	em.closeOnce.Do(func() {
 		em.delivering.Lock()
 		defer em.delivering.Unlock()
+		reportOmitted(em.cfg.Logger)
 		em.closing = &Event{Kind: Closed, Err: cause}
 		em.deliverClosed()
 

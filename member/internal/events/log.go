@@ -34,6 +34,18 @@ func (e *Event) level(twoStepJoin bool) slog.Level {
 	return slog.LevelInfo
 }
 
+// isAlwaysLogged reports whether e is exempt from LimitRepeats, because it concerns records that were not handled, or
+// a change of the membership or of a partition's state.
+func (e *Event) isAlwaysLogged() bool {
+	switch e.Kind {
+	case Skipped, DeadLettered, ProduceFailed, OutOfRange, Recreated, PartitionStopped, Stalled, Blocked, Abandoned, Leaderless:
+		return true
+	case Lost, Fenced:
+		return e.From != StateJoining && e.From != StateFenced // not each failed attempt to join
+	}
+	return false
+}
+
 // isAboutTopic reports whether events of this kind concern a whole topic.
 func (k Kind) isAboutTopic() bool { return k == DeadLetterTopic || k == RetryTopic || k == Recreated }
 

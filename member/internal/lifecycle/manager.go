@@ -50,10 +50,6 @@ type Config struct {
 	DrainTimeout time.Duration
 	Backoff      func(attempt int) time.Duration // does not panic
 
-	// EachMustStart makes the member unready while a partition that it has never started keeps failing, even if
-	// others have started.
-	EachMustStart bool
-
 	Session  Session
 	Budget   *shutdown.Budget
 	Events   *events.Emitter
@@ -159,8 +155,7 @@ func (m *Manager) blocksReadinessLocked(tp kgox.TopicPartition, s State) bool {
 	}
 	keepsFailing := s.failures > 1 || s.Stalled != nil
 	warmsUp := m.prepared[tp] != nil
-	mustStart := m.cfg.EachMustStart && !m.started[tp]
-	return keepsFailing && (warmsUp || mustStart)
+	return keepsFailing && (warmsUp || !m.started[tp])
 }
 
 // State returns the state of a partition's handler, or the zero value if it has none.

@@ -252,7 +252,6 @@ func TestReadinessNeedsEachPartitionToHaveStartedOnce(t *testing.T) {
 	var repaired atomic.Bool
 	flaky := func(context.Context) error { return map[bool]error{false: errBroken}[repaired.Load()] }
 	withScripts(t, script{}, script{start: flaky}, func(t *testing.T, f *fixture) {
-		f.cfg.EachMustStart = true
 		second := sibling{&fixture{lease: f.lease}}
 		go f.run.NewDriver(second).Serve()
 		f.wantStarting(t, "after one failure", false, nil)

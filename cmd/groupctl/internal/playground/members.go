@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -94,6 +95,7 @@ func (e *Engine) join(g *consumerGroup, name string) error {
 		HooksConfig: member.HooksConfig{
 			Protocols: []member.Protocol{{Assignor: assignor}},
 			Lead:      func(ctx context.Context, term member.Term) error { return e.lead(ctx, p, term) },
+			Logger:    slog.New(slog.DiscardHandler),
 			OnEvent:   func(event member.Event) { e.observe(g, p, event) },
 		},
 		Client: append(e.client(p.host.Dial, name),

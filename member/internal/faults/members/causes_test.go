@@ -97,7 +97,7 @@ func TestDefaultLogIsEmptyDuringADeploy(t *testing.T) {
 	}
 }
 
-func TestDefaultLogLimitsRepeats(t *testing.T) {
+func TestLogLimitsRepeatedFailures(t *testing.T) {
 	for name, test := range map[string]struct {
 		configure func(*member.Config)
 		cause     func(offset int64) string
@@ -105,9 +105,9 @@ func TestDefaultLogLimitsRepeats(t *testing.T) {
 	}{
 		"same cause":       {func(*member.Config) {}, func(offset int64) string { return fmt.Sprint("order ", offset) }, 3},
 		"different causes": {func(*member.Config) {}, func(offset int64) string { return string(rune('a' + offset)) }, 15},
-		"own logger":       {func(cfg *member.Config) { cfg.Logger = slog.Default() }, func(int64) string { return "x" }, 18},
+		"own logger":       {func(cfg *member.Config) { cfg.Logger = slog.Default() }, func(int64) string { return "x" }, 3},
 		"discarded":        {func(cfg *member.Config) { cfg.Logger = slog.New(slog.DiscardHandler) }, func(int64) string { return "x" }, 0},
-		"OnEvent":          {func(cfg *member.Config) { cfg.OnEvent = func(member.Event) {} }, func(int64) string { return "x" }, 0},
+		"OnEvent":          {func(cfg *member.Config) { cfg.OnEvent = func(member.Event) {} }, func(int64) string { return "x" }, 3},
 	} {
 		inScene(t, byError, func(t *testing.T, s *scene) {
 			test.configure(&s.cfg)
@@ -118,7 +118,7 @@ func TestDefaultLogLimitsRepeats(t *testing.T) {
 			s.startMember()
 			time.Sleep(10 * time.Second)
 			s.pass(3 * time.Minute)
-			if got := strings.Count(s.log.String(), "member skipped"); got != test.want {
+			if got := strings.Count(s.log.String(), "member handler-failed"); got != test.want {
 				t.Errorf("%s: got %d log records, want %d", name, got, test.want)
 			}
 		})
