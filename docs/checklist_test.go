@@ -24,7 +24,6 @@ func checklistConfig() member.Config {
 		HandOver:        true,
 		StallTimeout:    5 * time.Minute,
 		DeadLetterTopic: "orders.dead",
-		OnFailure:       member.DeadLetterPermanent,
 		HooksConfig:     member.HooksConfig{Announce: true},
 	}
 }
@@ -37,8 +36,8 @@ func TestChecklistConfigIsThatOfThePage(t *testing.T) {
 	fields := regexp.MustCompile(`(?s)member\.Config\{\n(.*?)HooksConfig:`)
 	words := func(text string) string {
 		found := fields.FindStringSubmatch(text)
-		if found == nil || !strings.Contains(found[1], "OnFailure:") {
-			t.Fatal("got no member.Config with OnFailure before HooksConfig, want one")
+		if found == nil || !strings.Contains(found[1], "DeadLetterTopic:") {
+			t.Fatal("got no member.Config with DeadLetterTopic before HooksConfig, want one")
 		}
 		return strings.Join(strings.Fields(found[1]), " ")
 	}

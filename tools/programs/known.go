@@ -13,6 +13,16 @@ var known = []difference{
 		programs:     "mistaken=true",
 		releaseFails: true,
 	},
+	{
+		sentence: "An error repeats the earlier records of its call",
+		programs: "style=(checkpointed|flushed|summarized)-each",
+		largest:  measurements{duplicates: 1200, unready: 350},
+	},
+	{
+		sentence: "After an error, the handler is closed with `ErrLost` and restarts from the commit",
+		programs: "stateful=true style=(produce|.*each)",
+		largest:  measurements{duplicates: 1200},
+	},
 }
 
 // A difference is an intended change that makes some programs worse off, or fixes programs that the release fails.
