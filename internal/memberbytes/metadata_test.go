@@ -66,6 +66,16 @@ func TestMetadataIsWrittenAndReadAsReleased(t *testing.T) {
 	}
 }
 
+func TestMetadataGuessAppliesOnlyToItsOffset(t *testing.T) {
+	const stored OffsetMetadata = "m groupkit.guess=5 groupkit.partitions=2"
+	if got := writer.WithGuess(5).WithPartitions(2); got != stored {
+		t.Errorf("got %q, want %q", got, stored)
+	}
+	if !stored.IsGuess(5) || stored.IsGuess(6) || writer.IsGuess(0) {
+		t.Errorf("got a guess for the wrong offsets from %q, want only 5", stored)
+	}
+}
+
 func TestMetadataKeepsUnknownEntriesAndText(t *testing.T) {
 	const stored OffsetMetadata = `{"a": 1} groupkit.id=FDVwRwQtPaxA groupkit.lag=1 2`
 	for want, got := range map[OffsetMetadata]OffsetMetadata{

@@ -1,6 +1,7 @@
 package transact_test
 
 import (
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -74,35 +75,31 @@ func TestSecondGroupWithoutAnOffsetLetsTheResetOffsetBeCommitted(t *testing.T) {
 	})
 }
 
-func TestSecondGroupDecidesWhetherAMemberThatNeverRanCommits(t *testing.T) {
+func TestSecondGroupOverridesTheStartOfAMemberThatNeverRan(t *testing.T) {
 	for name, c := range map[string]struct {
-		group      string
-		without    []int
-		unreadable bool
-		options    []kgo.Opt
+		group   string
+		without []int
 	}{
-		"it has an offset": {"g.transact", []int{0, 1}, false, nil},
-		"it has none":      {"other", []int{0, 1, 2, 3, 4}, false, nil},
-		"it is unreadable": {"other", []int{0, 1, 2, 3, 4}, true, nil},
-		"it is unreadable, and the member asks for committed records": {"g.transact", []int{0, 1}, true, []kgo.Opt{kgo.FetchIsolationLevel(kgo.ReadCommitted())}},
+		"it has an offset": {"g.transact", []int{0, 1}},
+		"it has none":      {"other", []int{0, 1, 2, 3, 4}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			test(t, 1, func(t *testing.T, p *pipeline) {
 				p.send(5)
 				p.commit(c.group, 2, "")
 				atEnd := kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd())
-				m, err := member.New(config(append(append(p.Client(), atEnd), c.options...)...))
+				m, err := member.New(config(append(p.Client(), atEnd)...))
 				if err != nil {
 					t.Fatal(err)
 				}
 				time.Sleep(10 * time.Second)
-				if c.unreadable {
-					p.Fake().ControlKey(int16(kmsg.OffsetFetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
-						resp := req.ResponseKind().(*kmsg.OffsetFetchResponse)
-						resp.Groups = []kmsg.OffsetFetchResponseGroup{{Group: "g.transact", ErrorCode: kerr.UnknownServerError.Code}}
-						return resp, nil, true
-					})
-				}
+				p.Fake().ControlKey(int16(kmsg.OffsetFetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
+					isSecond := func(g kmsg.OffsetFetchRequestGroup) bool { return g.Group == "g.transact" }
+					if slices.ContainsFunc(req.(*kmsg.OffsetFetchRequest).Groups, isSecond) && m.Health().Live() {
+						t.Error("a member that never ran has requested the second group's offsets")
+					}
+					return nil, nil, false
+				})
 				if err := m.Close(t.Context()); err != nil {
 					t.Fatal(err)
 				}
