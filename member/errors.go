@@ -45,7 +45,7 @@ var (
 
 	// ErrLost means that the coordinator evicted the member, or the client dropped
 	// its membership. An error that wraps ErrLost usually also wraps the reason,
-	// such as kerr.UnknownMemberID.
+	// such as kerr.UnknownMemberID. A replaced [PartitionHandler] is closed with it too.
 	ErrLost = lease.ErrLost
 
 	// ErrLeft means that the client left the group.

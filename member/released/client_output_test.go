@@ -152,3 +152,26 @@ func TestClientOutputThatIsUntrackedAffectsNoInput(t *testing.T) {
 		w.wantAllSavedAfter(time.Minute) // the writes have failed by now
 	})
 }
+
+func TestClientOutputKeepsThePermanentErrorOfItsHandler(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(20)
+		w.startWith(member.Config{}, func(m *member.Member) member.Handler {
+			return func(ctx context.Context, records []*kgo.Record) error {
+				var errs []error
+				for _, r := range records {
+					errs = append(errs, m.Client().ProduceSync(ctx, output(r, 10)).FirstErr())
+				}
+				for i, err := range errs {
+					if err != nil {
+						member.Progress(ctx, i)
+						return member.Permanent(err)
+					}
+				}
+				return nil
+			}
+		})
+		time.Sleep(10 * time.Second)
+		w.want(outcome{committed: 20, forwarded: 19, maxRepeats: 60, dead: []int{10}})
+	})
+}

@@ -208,3 +208,22 @@ func TestInterruptedTransformThatReturnsNilLosesNoRecord(t *testing.T) {
 		w.want(outcome{committed: 100, forwarded: 100})
 	})
 }
+
+func TestInterruptedByAContextOfItsOwnUsesNoAttempt(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(1)
+		slow := outage(10 * time.Second)
+		w.start(member.Config{Attempts: 1, OnFailure: always(member.Skip)}, func(ctx context.Context, records []*kgo.Record) error {
+			ctx, cancel := context.WithTimeout(ctx, time.Second)
+			defer cancel()
+			if slow() {
+				time.Sleep(2 * time.Second)
+			}
+			if member.Interrupted(ctx) {
+				return nil
+			}
+			return w.save(ctx, 0, records...)
+		})
+		w.wantAllSavedAfter(30 * time.Second)
+	})
+}

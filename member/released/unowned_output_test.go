@@ -80,7 +80,7 @@ func TestUnownedOutputOfTwelveBusyPartitionsDeadLettersNoGoodRecord(t *testing.T
 	})
 }
 
-func TestUnownedOutputThatIsRejectedDuringTheCallFailsItsInput(t *testing.T) {
+func TestUnownedOutputThatFailsDuringTheCallUsesNoAttempt(t *testing.T) {
 	run(t, 1, func(w *world) {
 		w.produce(10)
 		w.startWith(member.Config{Attempts: 1, OnFailure: always(member.DeadLetter)}, func(m *member.Member) member.Handler {
@@ -92,6 +92,6 @@ func TestUnownedOutputThatIsRejectedDuringTheCallFailsItsInput(t *testing.T) {
 			})
 		})
 		time.Sleep(10 * time.Second)
-		w.want(outcome{committed: 10, forwarded: 9, saved: 1, maxRepeats: 1, dead: []int{9}})
+		w.want(outcome{committed: 9, forwarded: 9, saved: 1, maxRepeats: 10})
 	})
 }
