@@ -15,6 +15,7 @@ import (
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/xtime"
+	"github.com/groupkit/groupkit/member/internal/request"
 )
 
 // kgo gives the leader partition counts that are up to MetadataMaxAge old, so the leader requests
@@ -124,27 +125,35 @@ func (c *partitionCounts) update(expected, reported map[string]int32) (counts ma
 	return counts, unconfirmed
 }
 
-// requestCounts returns the partition counts that one broker reports within the timeout. A topic that
-// the broker does not know has 0; a topic with any other error is left out.
-func requestCounts(ctx context.Context, brokers kmsg.Requestor, topics []string, timeout time.Duration) map[string]int32 {
+// topicCounts is a Metadata response. It omits the topics with an error that may pass.
+type topicCounts struct {
+	counts   map[string]int32 // 0 for a topic that the broker does not know
+	rejected map[string]error
+}
+
+// requestCounts returns what one broker reports within the timeout.
+func requestCounts(ctx context.Context, brokers kmsg.Requestor, topics []string, timeout time.Duration) topicCounts {
 	if len(topics) == 0 {
-		return nil // a request without topics returns all of them
+		return topicCounts{} // a request without topics returns all of them
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	resp, err := kgox.MetadataRequest(topics...).RequestWith(ctx, brokers)
 	if err != nil {
-		return nil
+		return topicCounts{}
 	}
-	counts := make(map[string]int32, len(resp.Topics))
+	reported := topicCounts{counts: make(map[string]int32, len(resp.Topics)), rejected: make(map[string]error)}
 	for _, topic := range resp.Topics {
 		err := kerr.ErrorForCode(topic.ErrorCode)
-		hasCount := err == nil || errors.Is(err, kerr.UnknownTopicOrPartition)
-		if topic.Topic != nil && hasCount {
-			counts[*topic.Topic] = int32(len(topic.Partitions))
+		switch {
+		case topic.Topic == nil:
+		case err == nil || errors.Is(err, kerr.UnknownTopicOrPartition):
+			reported.counts[*topic.Topic] = int32(len(topic.Partitions))
+		case request.IsDenied(err) || errors.Is(err, kerr.InvalidTopicException):
+			reported.rejected[*topic.Topic] = err
 		}
 	}
-	return counts
+	return reported
 }
 
 // expectedCounts returns, for each topic, the cached count or the higher one that the members' claims imply.
@@ -194,7 +203,8 @@ func (r *Rebalance) currentCounts(cached map[string]int32) map[string]int32 {
 	wait := min(maxCountsWait, (evictedAfter-p.timeout(s))/2)
 	reported := requestCounts(ch.Client().Context(), ch, slices.Collect(maps.Keys(expected)), wait)
 	var counts map[string]int32
-	counts, r.unconfirmed = p.counts.update(expected, reported)
+	counts, r.unconfirmed = p.counts.update(expected, reported.counts)
+	r.rejectedTopics = reported.rejected
 	r.watched = make(map[string]int32)
 	for topic, count := range counts {
 		cachedCount, isCached := cached[topic]
@@ -210,14 +220,21 @@ func (r *Rebalance) HasUnconfirmedCounts() bool { return len(r.unconfirmed)+len(
 
 // RecheckCounts requests the partition counts of unconfirmed and watched topics until none is left, ctx is
 // canceled or current returns false. It reports whether a count differs from the one that was assigned.
+// Meanwhile, it reports the topics that this member may not describe.
 func (r *Rebalance) RecheckCounts(ctx context.Context, current func() bool) (changed bool) {
 	ch := r.in.Channel
 	assigned := make(map[string]int32, len(r.group.Topics))
 	for _, t := range r.group.Topics {
 		assigned[t.Name] = t.Partitions
 	}
-	unconfirmed := r.unconfirmed
-	for len(unconfirmed)+len(r.watched) > 0 {
+	report := &r.planner.denials
+	report.begin(r)
+	defer report.set(r, nil, r.planner.cfg.Events)
+	rejected := newRejections(r.rejectedTopics)
+	unconfirmed := slices.Clone(r.unconfirmed)
+	for len(unconfirmed)+len(r.watched)+len(rejected.topics) > 0 {
+		report.set(r, rejected.denied(), r.planner.cfg.Events)
+		unconfirmed = slices.DeleteFunc(unconfirmed, rejected.has)
 		interval := recheckInterval
 		if len(unconfirmed) == 0 {
 			interval = watchInterval
@@ -230,13 +247,17 @@ func (r *Rebalance) RecheckCounts(ctx context.Context, current func() bool) (cha
 			return false
 		}
 		expected := make(map[string]int32, len(unconfirmed)+len(r.watched))
-		for _, topic := range unconfirmed {
+		for _, topic := range slices.AppendSeq(unconfirmed, maps.Keys(rejected.topics)) {
 			expected[topic] = assigned[topic]
 		}
 		maps.Copy(expected, r.watched) // as in the rebalance, so that refuted counts stay refuted
+		if !rejected.takeTurn() {
+			maps.DeleteFunc(expected, func(topic string, _ int32) bool { return rejected.has(topic) })
+		}
 		reported := requestCounts(ctx, ch, slices.Collect(maps.Keys(expected)), recheckInterval)
+		rejected.observe(reported)
 		var counts map[string]int32
-		counts, unconfirmed = r.planner.counts.update(expected, reported)
+		counts, unconfirmed = r.planner.counts.update(expected, reported.counts)
 		for topic, count := range counts {
 			if count != assigned[topic] {
 				return true

@@ -82,8 +82,8 @@ func onCluster(t *testing.T, cfg Config, partitions int32) (*leader, *kafkatest.
 
 // The client has cached 4 partitions. An outage lasts for the first rebalance only.
 func TestTheLeaderAssignsTheHigherCountUntilBrokersConfirmAnother(t *testing.T) {
-	deny := func(kafka *kafkatest.Cluster) {
-		kafka.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: "t", Err: kerr.TopicAuthorizationFailed, Count: 10})
+	fail := func(kafka *kafkatest.Cluster) {
+		kafka.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: "t", Err: kerr.LeaderNotAvailable, Count: 10})
 	}
 	for name, c := range map[string]struct {
 		actual      int32
@@ -93,7 +93,7 @@ func TestTheLeaderAssignsTheHigherCountUntilBrokersConfirmAnother(t *testing.T) 
 	}{
 		"grown":             {6, nil, 6, 6, 0},
 		"grown, no broker":  {6, func(kafka *kafkatest.Cluster) { kafka.Hang() }, 4, 6, 3 * time.Second},
-		"topic error":       {4, deny, 4, 4, 30 * time.Second},
+		"topic error":       {4, fail, 4, 4, 30 * time.Second},
 		"recreated smaller": {2, nil, 4, 2, 15 * time.Second},
 		"deleted":           {4, func(kafka *kafkatest.Cluster) { _ = kafka.DeleteTopic("t") }, 4, 0, 15 * time.Second},
 	} {
@@ -117,6 +117,19 @@ func TestTheLeaderAssignsTheHigherCountUntilBrokersConfirmAnother(t *testing.T) 
 			})
 		})
 	}
+}
+
+func TestDeniedTopicIsRequestedRarely(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		l, kafka := onCluster(t, Config{}, 4)
+		denied := kafka.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: "t", Err: kerr.TopicAuthorizationFailed, Count: -1})
+		wantCount(t, l.rebalance(4, l.member("me")), 4)
+		began := time.Now()
+		l.adopted.RecheckCounts(t.Context(), func() bool { return time.Since(began) < time.Hour })
+		if denied.Hits() != 7 { // in the rebalance, and after 1, 3, 7, 15, 31 and 47 minutes
+			t.Errorf("got %d requests in an hour, want 7", denied.Hits())
+		}
+	})
 }
 
 // The client has cached 4 partitions, so it would trigger no rebalance for a growth from 2 to 3.
