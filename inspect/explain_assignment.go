@@ -11,6 +11,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/explain"
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
+	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
@@ -52,7 +53,31 @@ func checkAssignment(group *Group, lastPoll *watch.Group, partitions []Partition
 			checks = append(checks, unsubscribedOwner(v, samples.advanced(p)))
 		}
 	}
-	return append(checks, checkUnowned(group.Lag, unowned))
+	owners := checkUnowned(group.Lag, unowned)
+	if topics := maybeHiddenFromLeader(&current, unowned); len(topics) > 0 {
+		owners.Do = fmt.Sprintf("Grant every member's principal DESCRIBE on %s. The members' subscriptions differ, and the group's leader cannot assign a topic that it may not describe. Then restart one member. If the partitions stay unassigned, and not on purpose (assign.Partial), check the group leader's log (--events).",
+			problem.FewOf(topics))
+	}
+	return append(checks, owners)
+}
+
+// maybeHiddenFromLeader returns the topics of unowned partitions to which some member does not subscribe.
+// That member may be the leader, whose own subscription needs no ACL for them.
+func maybeHiddenFromLeader(group *watch.Group, unowned map[rpc.PartitionID]bool) (hidden []string) {
+	if group.Type != wire.TypeClassic {
+		return nil // the coordinator assigns
+	}
+	topics := map[string]bool{}
+	for p := range unowned {
+		topics[p.Topic] = true
+	}
+	for _, topic := range wire.SortedKeys(topics) {
+		lacksTopic := func(m watch.Member) bool { return m.Topics != nil && !slices.Contains(m.Topics, topic) }
+		if slices.ContainsFunc(group.Members, lacksTopic) {
+			hidden = append(hidden, topic)
+		}
+	}
+	return hidden
 }
 
 func hasFinalAssignment(group *watch.Group) bool {

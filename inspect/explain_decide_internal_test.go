@@ -107,6 +107,7 @@ func TestExplainValidatesTheAssignment(t *testing.T) {
 	twoOwners := []Member{ownerOf("a", "orders", 0, 1), ownerOf("b", "orders", 1)}
 	unsubscribed := []Member{ownerOf("a", "orders", 0), ownerOf("b", "refunds", 1)}
 	valid := []Member{ownerOf("a", "orders", 0), ownerOf("b", "orders", 1)}
+	mixed := []Member{ownerOf("a", "orders"), ownerOf("b", "refunds")}
 	for _, test := range []struct {
 		name, groupType string
 		members         []Member
@@ -120,6 +121,9 @@ func TestExplainValidatesTheAssignment(t *testing.T) {
 		{"the owner does not subscribe", "classic", unsubscribed, nil, explain.InvalidAssignment, "b, which does not subscribe"},
 		{"nobody subscribes", "classic", unsubscribed[1:], nil, explain.InvalidAssignment, "b, which does not subscribe"},
 		{"no owner", "classic", valid[:1], nil, explain.UnownedPartitions, `no member owns "orders-1"`},
+		{"no owner, same subscriptions", "classic", valid[:1], nil, explain.UnownedPartitions, "Otherwise restart one member"},
+		{"the leader may not describe the topic", "classic", mixed, nil, explain.UnownedPartitions, `principal DESCRIBE on "orders"`},
+		{"no leader with KIP-848", "consumer", mixed, nil, explain.UnownedPartitions, "Otherwise restart one member"},
 		{"a share group", "share", twoOwners, nil, explain.Fine, ""},
 		{"a pattern", "consumer", []Member{ownerOf("a", "", 0, 1)}, nil, explain.Fine, "has an owner"},
 		{"a pattern in Streams", "classic", unsubscribed, func(g *Group) { g.Assignor = new("stream") }, explain.Fine, ""},
