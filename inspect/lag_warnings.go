@@ -3,9 +3,11 @@ package inspect
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/groupkit/groupkit/inspect/internal/progress"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
+	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/shell"
 )
 
@@ -105,14 +107,31 @@ func markUnsubscribed(group *Group) []Problem {
 	}
 	var warnings []Problem
 	for _, topic := range wire.SortedKeys(lags) {
+		advice := deletionAdvice + shell.OfGroup("delete-offsets", group.Group, "--topic", topic)
+		if mayHoldRetries(topic, consumed, group.Lag) {
+			advice = pendingRetriesAdvice
+		}
 		warnings = append(warnings, Problem{
 			Code: CodeTopicUnsubscribed, Target: group.Group,
-			Message: fmt.Sprintf("the group %q has a lag of %d in the topic %q, to which none of its members subscribes"+deletionAdvice+"%s",
-				group.Group, lags[topic], topic, shell.OfGroup("delete-offsets", group.Group, "--topic", topic)),
+			Message: fmt.Sprintf("the group %q has a lag of %d in the topic %q, to which none of its members subscribes%s", group.Group, lags[topic], topic, advice),
 		})
 	}
 	return warnings
 }
+
+// mayHoldRetries reports whether a topic is named like a retry topic, of a topic that the group consumes or once did.
+func mayHoldRetries(topic string, consumed map[string]bool, lag *GroupLag) bool {
+	for source := range consumed {
+		if memberbytes.MayBeRetryTopic(topic, source) {
+			return true
+		}
+	}
+	isSource := func(row PartitionLag) bool { return memberbytes.MayBeRetryTopic(topic, row.Topic) }
+	return memberbytes.NamedDelay(topic) > 0 || slices.ContainsFunc(lag.Partitions, isSource)
+}
+
+// pendingRetriesAdvice replaces deletionAdvice, because the offsets are the group's only trace of its pending retries.
+const pendingRetriesAdvice = "; if it is a retry topic, these are failed records that still wait for their retry: keep its offsets, and run a member that consumes it"
 
 // deletionAdvice precedes the command at the end of a [CodeTopicUnsubscribed] warning.
 const deletionAdvice = "; if that is intended, preview the deletion of its offsets: groupctl "
