@@ -18,9 +18,12 @@ import (
 
 func TestAdviceCuresARejectedDeadLetterRecord(t *testing.T) {
 	t.Parallel()
-	for _, config := range []struct{ name, wrong, right string }{
-		{"cleanup.policy", "compact", "delete"},
-		{"max.message.bytes", "1000", "100000"},
+	for _, config := range []struct {
+		name, wrong, right string
+		stops              bool // the partition; otherwise it only waits
+	}{
+		{"cleanup.policy", "compact", "delete", false},
+		{"max.message.bytes", "1000", "100000", true},
 	} {
 		t.Run(config.name, func(t *testing.T) {
 			t.Parallel()
@@ -38,16 +41,19 @@ func TestAdviceCuresARejectedDeadLetterRecord(t *testing.T) {
 				cfg.OnFailure = member.DeadLetterPermanent
 			}, func(context.Context, *kgo.Record) error { return member.Permanent(errors.New("invalid")) })
 
-			harness.Eventually(t, "Health names the config and Resume", func() (bool, string) {
-				health := m.Health().String()
-				return strings.Contains(health, config.name) && strings.Contains(health, "Member.Resume"), health
+			harness.Eventually(t, "Health names the config, and Resume if that is needed", func() (bool, string) {
+				health := m.Health()
+				text := health.String()
+				return len(health.Stalled) > 0 && strings.Contains(text, config.name) && strings.Contains(text, "Member.Resume") == config.stops, text
 			})
 			_, err := kadm.NewClient(client).AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: config.name, Value: &config.right}}, dead)
 			if err != nil {
 				t.Fatal(err)
 			}
 			harness.Eventually(t, "the record is dead-lettered", func() (bool, string) {
-				m.Resume(source, 0) // repeatedly, because the leader learns of the change later
+				if config.stops {
+					m.Resume(source, 0) // repeatedly, because the leader learns of the change later
+				}
 				return harness.CommittedSum(t, c, group) == 1 && m.Health().Err == nil, fmt.Sprint(m.Health())
 			})
 		})

@@ -3,7 +3,9 @@
 // [Config] derives the topic names and does no I/O. Records from a retry or replay
 // topic are restored to their original topic and timestamp, with a negative partition
 // that identifies where they came from. A [Writer] creates and checks the topics, and
-// writes failed records to them with its own client and acks=all.
+// writes failed records to them with its own client and acks=all. It writes nothing to a
+// topic whose configs would discard the records, and subscribes the member to other
+// retry topics in which the group has pending retries.
 //
 // The package decides nothing about failures. The caller chooses what to write and
 // how often to try, and counts a record as handled only after a successful write.

@@ -15,9 +15,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/internal/xtime"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
 )
 
@@ -45,7 +47,11 @@ func runOnCluster(t *testing.T, name string, test func(*testing.T, *fixture), op
 // start runs a Writer until the test ends, and lets it check its topics.
 func (f *fixture) start(cfg *Config, opts ...kgo.Opt) {
 	emitter := events.New(events.Config{Logger: slog.New(slog.DiscardHandler), OnEvent: f.reported.Add})
-	f.Writer = NewWriter(*cfg, f.kafka.NewClient(f.t, opts...), emitter, slog.New(slog.NewTextHandler(&f.log, nil)))
+	client := f.kafka.NewClient(f.t, opts...)
+	settings := kgox.SettingsOf(client)
+	settings.Group = "g"
+	cfg.Adopted = new(Adopted)
+	f.Writer = NewWriter(*cfg, channel.For(client, settings), emitter, slog.New(slog.NewTextHandler(&f.log, nil)))
 	var running sync.WaitGroup
 	running.Go(func() { f.Run(f.t.Context()) })
 	f.t.Cleanup(running.Wait)

@@ -36,6 +36,7 @@ func TestRetryTopicsAreAsDurableAsTheirSource(t *testing.T) {
 	}{
 		"overrides":         {source: source, want: configs{"min.insync.replicas": "2", "max.message.bytes": "5004096", "cleanup.policy": "delete", "retention.ms": retention(30 * day)}},
 		"short retention":   {source: configs{"retention.ms": "0"}, want: configs{"retention.ms": retention(7 * day), "min.insync.replicas": ""}},
+		"size limit":        {source: configs{"retention.bytes": "2000"}, want: configs{"retention.bytes": "-1"}},
 		"unlimited":         {source: configs{"retention.ms": "-1"}, want: configs{"retention.ms": "-1"}},
 		"largest values":    {source: configs{"retention.ms": fmt.Sprint(int64(math.MaxInt64)), "max.message.bytes": "2147483647"}, want: configs{"retention.ms": "-1", "max.message.bytes": "2147483647"}},
 		"capped size":       {source: source, want: configs{"min.insync.replicas": "2", "max.message.bytes": "5000000"}, key: kmsg.CreateTopics, fault: kerr.PolicyViolation},
@@ -47,7 +48,8 @@ func TestRetryTopicsAreAsDurableAsTheirSource(t *testing.T) {
 		runOnCluster(t, name, func(t *testing.T, f *fixture) {
 			f.create(c.source, 4, "t")
 			if c.fault != nil {
-				f.fail(c.key, c.fault, 1)
+				resource := map[kmsg.Key]string{kmsg.DescribeConfigs: "t"}[c.key]
+				f.kafka.Fault(kfake.Fault{Keys: []kmsg.Key{c.key}, Resource: resource, Err: c.fault, Count: 1})
 			}
 			f.start(oneDelay())
 			created := f.kafka.TopicInfo(first)
