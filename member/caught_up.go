@@ -87,7 +87,7 @@ func (m *Member) WaitCaughtUp(ctx context.Context) error {
 }
 
 func (m *Member) newCatchUp() *catchup.Watcher {
-	retries := m.cfg.retries()
+	retries := m.retries
 	cfg := catchup.Config{Channel: m.channel, Member: m.catchUpState, Obstacle: m.consumer.Obstacle}
 	cfg.IsAuxiliary = func(topic string) bool {
 		isListed := slices.Contains(m.listedTopics, topic) // it may be the user's only topic
