@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
@@ -116,12 +117,15 @@ func TestRetentionIsCheckedBeforeAWrite(t *testing.T) {
 }
 
 func TestRetentionCheckIsSkippedWithOneWarning(t *testing.T) {
+	partial := kversion.Stable()
+	partial.SetMaxKeyVersion(kmsg.DescribeConfigs.Int16(), -1)
 	for name, c := range map[string]struct {
 		opts     []kfake.Opt
 		requests int
 	}{
-		"ZooKeeper": {[]kfake.Opt{kafkatest.WithoutKRaft()}, 0},
-		"denied":    {nil, 4},
+		"ZooKeeper":   {[]kfake.Opt{kafkatest.WithoutKRaft()}, 0},
+		"unsupported": {[]kfake.Opt{kfake.MaxVersions(partial)}, 0},
+		"denied":      {nil, 4},
 	} {
 		runOnCluster(t, name, func(t *testing.T, f *fixture) {
 			f.create(compacted, 1, "dead")
