@@ -224,7 +224,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, group: orders, topic: refunds}
             exp_annotations:
-              summary: The group orders no longer subscribes to the topic refunds. If that is intended, run groupctl group delete-offsets.
+              summary: The group orders no longer subscribes to the topic refunds. If that is intended, and it is no retry topic, run groupctl group delete-offsets.
               runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#topicunsubscribed
     promql_expr_test:
       - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[90m]))
