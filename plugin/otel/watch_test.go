@@ -49,10 +49,16 @@ func (l *lab) gauges() (lines []string) {
 }
 
 func TestWatchShowsBlockedAndPausedPartitions(t *testing.T) {
-	test(t, []string{"1", "2"}, func(t *testing.T, l *lab) {
+	test(t, []string{"good", "1", "2"}, func(t *testing.T, l *lab) {
 		called := make(chan struct{}, 1000)
 		m := l.handle(member.Config{OnFailure: func(context.Context, member.Failure) member.Decision { return member.Retry }},
-			func(context.Context, []*kgo.Record) error { called <- struct{}{}; return errBad })
+			member.Each(func(_ context.Context, r *kgo.Record) error {
+				if string(r.Value) == "good" { // so that the member is ready
+					return nil
+				}
+				called <- struct{}{}
+				return errBad
+			}))
 		registration, err := otel.Watch(m.Member, l.options()...)
 		if err != nil {
 			t.Fatal(err)

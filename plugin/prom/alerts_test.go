@@ -68,6 +68,7 @@ func (s *scene) failAndDecide(decision member.Decision) {
 }
 
 func (s *scene) failAssignor(lasts time.Duration) {
+	s.AllowFallback()
 	end := time.Now().Add(lasts)
 	s.cfg.Protocols = []member.Protocol{{Assignor: assign.New("ring", func(g assign.Group) (assign.Plan, error) {
 		if time.Now().Before(end) {
@@ -243,6 +244,7 @@ func TestAlertsFireForStuckMembersOnly(t *testing.T) {
 		}, []string{`alertname="MemberDegraded"`}},
 		{"assignor keeps failing", func(s *scene) { s.failAssignor(time.Hour) }, []string{`alertname="MemberAssignorFailing"`}},
 		{"Weights keeps failing with ReplanOnLoad", func(s *scene) {
+			s.AllowFallback()
 			s.cfg.ReplanOnLoad.Every = time.Minute
 			s.cfg.Weights = func(context.Context, []assign.Topic) (map[string][]float64, error) { return nil, errors.New("down") }
 		}, []string{`alertname="MemberLoadUnknown"`}},
@@ -268,7 +270,7 @@ func TestAlertsFireForStuckMembersOnly(t *testing.T) {
 				}
 			}
 		}, []string{notReady}},
-		{"records are skipped", func(s *scene) { s.failAndDecide(member.Skip) }, []string{notHandled}},
+		{"a new member skips all records", func(s *scene) { s.failAndDecide(member.Skip) }, []string{notHandled, notReady}},
 		{"fetches time out", func(s *scene) {
 			s.Fake().ControlKey(int16(kmsg.Fetch), func(kmsg.Request) (kmsg.Response, error, bool) {
 				s.Fake().KeepControl()
