@@ -45,10 +45,10 @@ func List(ctx context.Context, client *kgo.Client, timestamp int64, topics ...st
 			}
 		}
 		rpc.EachNode(wire.SortedKeys(byLeader), func(leader int32) {
-			withoutRecord := l.list(ctx, leader, byLeader[leader], timestamp)
-			if timestamp >= 0 && len(withoutRecord) > 0 {
-				l.list(ctx, leader, withoutRecord, kgox.AtEnd)
+			if timestamp >= 0 { // first, because a later end could be past a record that has arrived meanwhile
+				l.list(ctx, leader, byLeader[leader], kgox.AtEnd)
 			}
+			l.list(ctx, leader, byLeader[leader], timestamp)
 		})
 		return l.listed, l.failure
 	})
@@ -63,8 +63,8 @@ type lister struct {
 	failure error // of the first request that failed
 }
 
-// list reads the offsets of one leader's partitions, and returns the partitions that have none at the timestamp.
-func (l *lister) list(ctx context.Context, leader int32, partitions []rpc.PartitionID, timestamp int64) (withoutRecord []rpc.PartitionID) {
+// list reads the offsets of one leader's partitions. A partition without a record at the timestamp keeps its entry.
+func (l *lister) list(ctx context.Context, leader int32, partitions []rpc.PartitionID, timestamp int64) {
 	shards := l.send(ctx, leader, rpc.OffsetsRequest(partitions, func(rpc.PartitionID) int64 { return timestamp }))
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -77,14 +77,13 @@ func (l *lister) list(ctx context.Context, leader int32, partitions []rpc.Partit
 		for _, topic := range resp.Topics {
 			for _, p := range topic.Partitions {
 				err := kerr.ErrorForCode(p.ErrorCode)
-				l.add(kadm.ListedOffset{Topic: topic.Topic, Partition: p.Partition, Offset: p.Offset, Err: err})
-				if err == nil && p.Offset < 0 {
-					withoutRecord = append(withoutRecord, topicpart.Of(topic.Topic, p.Partition))
+				hasNoRecord := timestamp >= 0 && err == nil && p.Offset < 0
+				if !hasNoRecord {
+					l.add(kadm.ListedOffset{Topic: topic.Topic, Partition: p.Partition, Offset: p.Offset, Err: err})
 				}
 			}
 		}
 	}
-	return withoutRecord
 }
 
 // send tries the leader directly. Unless that succeeds or the leader is down, the client routes and retries the request.

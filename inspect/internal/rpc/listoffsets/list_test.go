@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/testutil/greynet"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
@@ -62,6 +64,25 @@ func TestListAgreesWithKadm(t *testing.T) {
 					t.Errorf("at %d, got %+v, want %+v", timestamp, got, want)
 				}
 			})
+		}
+	})
+}
+
+func TestListByTimePassesNoRecordThatArrivesMeanwhile(t *testing.T) {
+	inListedCluster(t, func(ctx context.Context, t *testing.T, fake *kafkatest.Cluster, client *kgo.Client) {
+		time.Sleep(time.Second)
+		producer := fake.NewClient(t, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		link := fake.NewLink(t)
+		var requests atomic.Int32
+		link.OnRequest(func(conn *greynet.Conn, _ kmsg.Key) {
+			req, ok := conn.Request().(*kmsg.ListOffsetsRequest)
+			if ok && req.Topics[0].Partitions[0].Partition == 0 && requests.Add(1) == 2 {
+				producer.ProduceSync(ctx, &kgo.Record{Topic: "t"})
+			}
+		})
+		listed, err := List(ctx, fake.NewClient(t, kgo.Dialer(link.Dial)), time.Now().UnixMilli(), "t")
+		if got := listed["t"][0].Offset; err != nil || got != 3 || requests.Load() != 2 {
+			t.Errorf("got offset %d and %v after %d requests, want 3, the record that arrived between two requests", got, err, requests.Load())
 		}
 	})
 }
