@@ -2,6 +2,7 @@ package act
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/csv"
 	"errors"
 	"fmt"
@@ -80,6 +81,7 @@ type columns struct {
 func readOffsetFile(text io.Reader, group string) (*offsetFile, error) {
 	f := &offsetFile{group: group, offsets: map[predict.TopicPartition]int64{}}
 	lines, number := bufio.NewScanner(text), 1
+	lines.Split(scanLines)
 	for lines.Scan() {
 		row, err := readRow(lines)
 		if err == nil {
@@ -101,6 +103,16 @@ func readOffsetFile(text io.Reader, group string) (*offsetFile, error) {
 		return nil, errors.New("there are no offsets; use one topic,partition,offset per line")
 	}
 	return f, nil
+}
+
+// scanLines is like [bufio.ScanLines], but a lone CR also ends a line, as in Excel's "CSV (Macintosh)".
+func scanLines(data []byte, atEOF bool) (advance int, line []byte, err error) {
+	end := bytes.IndexAny(data, "\r\n")
+	isLoneCR := end >= 0 && end+1 < len(data) && data[end] == '\r' && data[end+1] != '\n'
+	if isLoneCR {
+		return end + 1, data[:end], nil
+	}
+	return bufio.ScanLines(data, atEOF)
 }
 
 // separators are the possible separators of a row, other than spaces.

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"strings"
 	"testing"
+	"testing/iotest"
 
 	"github.com/groupkit/groupkit/inspect/act"
 	"github.com/groupkit/groupkit/inspect/predict"
@@ -74,4 +75,14 @@ func FuzzReadOffsets(f *testing.F) {
 			t.Errorf("got %v, %v, want either offsets or an error", offsets, err)
 		}
 	})
+}
+
+func TestOffsetFileLineEndings(t *testing.T) {
+	for _, ending := range []string{"\n", "\r\n", "\r"} {
+		text := strings.ReplaceAll("# exported\norders,0,15\norders,1,7\n", "\n", ending)
+		got, err := act.ReadOffsets(iotest.OneByteReader(strings.NewReader(text)), "workers")
+		if err != nil || len(got) != 2 || got[inOrders(0)] != 15 || got[inOrders(1)] != 7 {
+			t.Errorf("%q: got %v and %v, want the offsets 15 and 7", ending, got, err)
+		}
+	}
 }
