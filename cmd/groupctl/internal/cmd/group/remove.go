@@ -19,8 +19,8 @@ import (
 )
 
 const undoHelp = `--execute first saves the offsets to a file, so that 'group reset --undo' can restore them. If
-saving fails, the deletion continues with a warning, unless you named the file with --save.
-The offsets of share and streams groups cannot be restored.`
+saving fails, nothing is deleted; choose a writable place with --save. The offsets of share and
+streams groups cannot be restored.`
 
 func newDeleteCommand(s *session.Session) *cobra.Command {
 	var execute bool
@@ -233,21 +233,17 @@ func remove(command *cobra.Command, s *session.Session, execute bool, of removal
 	return err
 }
 
-// saveDeleted writes the undo file of a deletion. Only a file that --save names is mandatory, because
-// scripts may run in a read-only directory.
+// saveDeleted writes the undo file of a deletion.
 func saveDeleted(s *session.Session, save string, before act.SavedOffsets) error {
 	if len(before.Offsets) == 0 {
 		return nil
 	}
 	path, err := saveOffsets(save, before)
-	switch {
-	case err == nil:
-		s.Say("saved the current offsets; to preview restoring them: " + s.GroupCommand("reset", before.Group, "--undo", path))
-	case save == "":
-		s.Warn(fmt.Sprintf("continuing without an undo file: %v", err))
-		return nil
+	if err != nil {
+		return err
 	}
-	return err
+	s.Say("saved the current offsets; to preview restoring them: " + s.GroupCommand("reset", before.Group, "--undo", path))
+	return nil
 }
 
 func removalTable(t *output.Table, r *act.Removal, executed bool) {
