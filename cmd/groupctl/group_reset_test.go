@@ -101,7 +101,7 @@ func TestResetPreviewExecuteAndUndo(t *testing.T) {
 			{"old --by -1", exit.OK, "orders  0          0      5    2          1   1      0", "nothing was changed"},
 			{"old --to end --execute --save " + file, exit.OK, "5   0      3        yes", "groupctl -b " + fake.address() + " group reset old --undo " + shell.Join(file) + "\n"},
 			{"old --to start --execute --save " + file, exit.Failure, "", "choose a new file with --save; nothing was changed"},
-			{"old --undo " + file + " --execute --save " + file + "2", exit.OK, "5          2   3      0        yes", `reset the group "old" in 1 of 1 partitions, requested by`},
+			{"old --undo " + file + " --execute --save " + file + "2", exit.OK, "5          2     3      0        yes", `reset the group "old" in 2 of 2 partitions, requested by`},
 			{"old --undo " + file + " --topic orders:0", exit.OK, "2          2   0      0", "nothing was changed"},
 			{"old --to end --save-plan " + file + "4", exit.OK, "5   0      3", "--plan " + file + "4 --execute"},
 			{"old --to end --save-plan " + file + "4", exit.Failure, "", "choose a new file with --save-plan"},

@@ -39,7 +39,7 @@ func TestDeletionsCanBeUndone(t *testing.T) {
 	}
 }
 
-func TestDeletionContinuesWithoutTheDefaultUndoFile(t *testing.T) {
+func TestDeletionNeedsItsDefaultUndoFile(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("Windows cannot remove the working directory")
 	}
@@ -51,7 +51,8 @@ func TestDeletionContinuesWithoutTheDefaultUndoFile(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t)
 		produceAndCommit(t, fake, "old", 0, 5, 2)
-		fake.run(t, "group", "delete", "old", "--execute").wantCode(exit.OK).wantStderr("warning: continuing without an undo file").wantStderr(`deleted the group "old"`)
+		fake.run(t, "group", "delete", "old", "--execute").wantCode(exit.Failure).wantStderr("--save; nothing was changed")
+		fake.run(t, "group", "delete", "old").wantCode(exit.OK).wantStdout("orders")
 	})
 }
 
@@ -60,9 +61,9 @@ func TestWarningsPrecedeTheChange(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t)
 		produceAndCommit(t, fake, "old", 0, 5, 2)
-		result := fake.run(t, "group", "reset", "old", "--to", "2999-01-01T00:00:00Z", "--execute").wantCode(exit.OK)
+		result := fake.run(t, "group", "reset", "old", "--by", "99", "--execute").wantCode(exit.OK)
 		before, after, _ := strings.Cut(result.stderr, "saved the current offsets")
-		result.check(strings.Contains(before, "in the future") && after != "" && !strings.Contains(after, "warning"), "the warnings once, before the offsets are saved")
+		result.check(strings.Contains(before, "uses the nearest offset") && after != "" && !strings.Contains(after, "warning"), "the warnings once, before the offsets are saved")
 	})
 }
 

@@ -17,9 +17,9 @@ const CodeTopicRecreated inspect.Code = "TOPIC_RECREATED"
 // offset is deleted. A fencing token (member.FencingToken) in the commit metadata is not restored, because
 // it must never decrease.
 //
-// As with [Actor.PlanReset], an offset that is now out of range is replaced by the nearest valid
-// one, with a warning. If a topic was recreated since the offsets were saved, it warns with
-// [CodeTopicRecreated], and the saved offsets apply to the new topic.
+// An offset that is now out of range is treated as in [Actor.PlanReset]. If a topic was recreated
+// since the offsets were saved, Errors has [CodeTopicRecreated]; remove that topic's offsets from
+// before to restore the others.
 func (a *Actor) PlanUndo(ctx context.Context, before SavedOffsets) (inspect.Answer[*Reset], error) {
 	wanted := make([]PartitionReset, 0, len(before.Offsets))
 	for _, saved := range before.Offsets {
@@ -27,34 +27,38 @@ func (a *Actor) PlanUndo(ctx context.Context, before SavedOffsets) (inspect.Answ
 	}
 	var clamped []inspect.Problem
 	answer, err := a.planCommits(ctx, before.ClusterID, before.Group, wanted, func(now *PartitionReset, _ PartitionReset) *inspect.Problem {
-		clamped = append(clamped, now.clamp()...)
+		wanted := now.To
+		outOfRange := now.clamp()
+		if wanted != nil && now.overshoots(wanted.Offset) {
+			return new(now.pastTheEnd(wanted.Offset))
+		}
+		clamped = append(clamped, outOfRange...)
 		return nil
 	})
 	if err == nil && answer.Data != nil && len(before.TopicIDs) > 0 {
-		answer.Warnings = append(answer.Warnings, recreatedTopics(answer.Data, before.TopicIDs, a.topicIDs(ctx, before.Offsets))...)
+		recreated := recreatedTopics(answer.Data, before.TopicIDs, a.topicIDs(ctx, before.Offsets))
+		answer.Errors = append(recreated, answer.Errors...) // first, because it explains offsets that are out of range
 	}
 	answer.Warnings = append(answer.Warnings, clamped...)
 	return answer, err
 }
 
-// recreatedTopics warns about each topic whose ID has changed. It also drops their leader epochs,
-// which a consumer would take for log truncation.
-func recreatedTopics(plan *Reset, was, now map[string]string) (warnings []inspect.Problem) {
-	warned := map[string]bool{}
+// recreatedTopics reports each topic whose ID has changed.
+func recreatedTopics(plan *Reset, was, now map[string]string) []inspect.Problem {
+	problems := []inspect.Problem{}
+	reported := map[string]bool{}
 	for _, row := range plan.Partitions {
-		if row.To == nil || was[row.Topic] == "" || now[row.Topic] == "" || was[row.Topic] == now[row.Topic] {
+		isRecreated := was[row.Topic] != "" && now[row.Topic] != "" && was[row.Topic] != now[row.Topic]
+		if row.To == nil || !isRecreated || reported[row.Topic] {
 			continue
 		}
-		row.To.LeaderEpoch = -1
-		if !warned[row.Topic] {
-			warned[row.Topic] = true
-			warnings = append(warnings, inspect.Problem{
-				Code: CodeTopicRecreated, Target: row.Topic,
-				Message: fmt.Sprintf("the topic %q was recreated since the offsets were saved, so they refer to other records now; to exclude it, name the topics to restore", row.Topic),
-			})
-		}
+		reported[row.Topic] = true
+		problems = append(problems, inspect.Problem{
+			Code: CodeTopicRecreated, Target: row.Topic,
+			Message: fmt.Sprintf("the topic %q was recreated since the offsets were saved, so they refer to other records now; restore only the other topics with --topic, and reset this one with --to or --from-file", row.Topic),
+		})
 	}
-	return warnings
+	return problems
 }
 
 // PlanAgain checks an earlier plan against the group's current offsets, and returns a new plan. Use

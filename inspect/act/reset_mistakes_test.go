@@ -20,31 +20,53 @@ func warns[T any](answer inspect.Answer[T], code inspect.Code) bool {
 	return slices.Contains(codesOf(answer.Warnings), code)
 }
 
-func TestPlansWarnAboutLikelyMistakes(t *testing.T) {
+func TestResetRefusesMistakes(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		_, client, from := newFilledGroup(t)
+		actor := act.New(client)
+		for name, test := range map[string]struct {
+			position act.Position
+			want     []inspect.Code
+		}{
+			"a future time":            {act.ToTime(time.Now().Add(time.Hour)), []inspect.Code{act.CodeFutureTime}},
+			"milliseconds":             {act.ToOffset(from.UnixMilli()), []inspect.Code{act.CodeTimestampAsOffset}},
+			"seconds in a file":        {act.ToOffsets(map[predict.TopicPartition]int64{inOrders(0): from.Unix()}), []inspect.Code{act.CodeTimestampAsOffset}},
+			"an offset past the end":   {act.ToOffset(11), []inspect.Code{act.CodeOutOfRange}},
+			"now, by a clock ahead":    {act.ToTime(time.Now().Add(time.Second)), nil},
+			"the end":                  {act.ToOffset(10), nil},
+			"past an empty partition":  {act.ToOffsets(map[predict.TopicPartition]int64{inOrders(1): 99}), nil},
+			"a shift past the log end": {act.ShiftBy(99), nil},
+		} {
+			plan, err := actor.PlanReset(t.Context(), "workers", test.position)
+			if err != nil || !slices.Equal(codesOf(plan.Errors), test.want) {
+				t.Errorf("%s: got %v and the errors %v, want %v", name, err, plan.Errors, test.want)
+			}
+			if test.want == nil {
+				continue
+			}
+			if _, err := actor.Reset(t.Context(), plan, nil); err == nil || !strings.Contains(err.Error(), "--to end") {
+				t.Errorf("%s: got %v, want a refusal that names --to end", name, err)
+			}
+		}
+		undo := act.SavedOffsets{Group: "workers", Offsets: []act.SavedOffset{{TopicPartition: inOrders(0), Commit: &act.Commit{Offset: 11}}}}
+		if plan, _ := actor.PlanUndo(t.Context(), undo); !slices.Equal(codesOf(plan.Errors), []inspect.Code{act.CodeOutOfRange}) {
+			t.Errorf("an undo past the end: got the errors %v, want OFFSET_OUT_OF_RANGE", plan.Errors)
+		}
+		if now := offsetsOf(t, client); !slices.Equal(now, before) {
+			t.Errorf("got offsets %v, want %v", now, before)
+		}
+	})
+}
+
+func TestResetWarnsOfAnotherGroupsLines(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		_, client, _ := newFilledGroup(t)
 		file, err := act.ReadPosition(strings.NewReader("workers,orders,0,1\nworker,orders,1,0\n"), "workers")
 		if err != nil {
 			t.Fatal(err)
 		}
-		for name, test := range map[string]struct {
-			position act.Position
-			want     inspect.Code
-		}{
-			"a future time":          {act.ToTime(time.Now().Add(time.Hour)), act.CodeFutureTime},
-			"now":                    {act.ToTime(time.Now()), ""},
-			"milliseconds":           {act.ToOffset(from.UnixMilli()), act.CodeTimestampAsOffset},
-			"seconds in a file":      {act.ToOffsets(map[predict.TopicPartition]int64{inOrders(0): from.Unix()}), act.CodeTimestampAsOffset},
-			"an offset past the end": {act.ToOffset(99), ""},
-			"another group's line":   {file, act.CodeOtherGroups},
-			"a shift past a record":  {act.ShiftBy(1), ""},
-		} {
-			plan, err := act.New(client).PlanReset(t.Context(), "workers", test.position, inOrders(0))
-			for _, code := range []inspect.Code{act.CodeFutureTime, act.CodeTimestampAsOffset, act.CodeOtherGroups, act.CodeSkipsNoRecord} {
-				if err != nil || warns(plan, code) != (code == test.want) {
-					t.Errorf("%s: got %v and the warnings %v, want only %q", name, err, plan.Warnings, test.want)
-				}
-			}
+		if plan, err := act.New(client).PlanReset(t.Context(), "workers", file); err != nil || !warns(plan, act.CodeOtherGroups) {
+			t.Errorf("got %v and the warnings %v, want %s", err, plan.Warnings, act.CodeOtherGroups)
 		}
 	})
 }
@@ -82,7 +104,7 @@ func TestUndoChecksItsTargets(t *testing.T) {
 		}
 		deleteFive(t, client)
 		plan, err := actor.PlanUndo(t.Context(), saved)
-		if err != nil || !warns(plan, act.CodeOutOfRange) || warns(plan, act.CodeTopicRecreated) || plan.Data.Partitions[0].To.Offset != 5 {
+		if err != nil || !warns(plan, act.CodeOutOfRange) || len(plan.Errors) > 0 || plan.Data.Partitions[0].To.Offset != 5 {
 			t.Errorf("after retention: got %v, %+v, want offset 5 with OFFSET_OUT_OF_RANGE", err, plan)
 		}
 		plan.Data.Partitions[0].To.Offset = 11
@@ -98,8 +120,8 @@ func TestUndoChecksItsTargets(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute) // the client caches metadata
-		if plan, err = actor.PlanUndo(t.Context(), saved); err != nil || !warns(plan, act.CodeTopicRecreated) {
-			t.Errorf("after recreating the topic: got %v and the warnings %v, want TOPIC_RECREATED", err, plan.Warnings)
+		if plan, err = actor.PlanUndo(t.Context(), saved); err != nil || !slices.Equal(codesOf(plan.Errors), []inspect.Code{act.CodeTopicRecreated}) {
+			t.Errorf("after recreating the topic: got %v and the errors %v, want TOPIC_RECREATED", err, plan.Errors)
 		}
 	})
 }

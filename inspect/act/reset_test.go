@@ -72,7 +72,6 @@ func TestPlanReset(t *testing.T) {
 			{"before the first record", act.ToTime(from.Add(-time.Hour)), 0, 3, 0},
 			{"after the last record", act.ToTime(from.Add(time.Hour)), 10, 0, 7},
 			{"an offset", act.ToOffset(8), 8, 0, 5},
-			{"an offset beyond the end", act.ToOffset(99), 10, 0, 7},
 			{"back", act.ShiftBy(-2), 1, 2, 0},
 			{"back beyond the start", act.ShiftBy(-9), 0, 3, 0},
 			{"forward", act.ShiftBy(4), 7, 0, 4},

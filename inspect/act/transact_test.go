@@ -8,7 +8,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/act"
@@ -123,6 +126,25 @@ func TestToGroupCopiesTheOffsetThatTransactionsResumeFrom(t *testing.T) {
 			if got := plan.Data.Partitions[0].To.Offset; got != c.want {
 				t.Errorf("%s: got the offset %d, want %d", name, got, c.want)
 			}
+		}
+	})
+}
+
+func TestResetFromAGroupNeedsToSeeItsSecondGroup(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake, client, _ := newFilledGroup(t)
+		fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Group: "workers.transact", Err: kerr.GroupAuthorizationFailed, Count: -1})
+		actor := act.New(client)
+		if plan, _ := actor.PlanReset(t.Context(), "renamed", act.ToGroup("workers"), inOrders(0)); len(plan.Errors) > 0 {
+			t.Errorf("without RunPartitions: got %v, want no error", plan.Errors)
+		}
+		commitWithMetadata(t, client, "orders", 0, 2, "m groupkit.owner=70")
+		plan, _ := actor.PlanReset(t.Context(), "renamed", act.ToGroup("workers"), inOrders(0))
+		if len(plan.Errors) != 1 || plan.Errors[0].Code != inspect.CodeNotAuthorized || plan.Errors[0].Target != "workers.transact" {
+			t.Errorf("got %v, want NOT_AUTHORIZED for workers.transact", plan.Errors)
+		}
+		if plan, _ = actor.PlanReset(t.Context(), "workers", act.ToStart()); len(plan.Errors) > 0 {
+			t.Errorf("a rewind: got %v, want no error", plan.Errors)
 		}
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/act"
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/integration/cluster"
@@ -91,8 +92,10 @@ func resetsMatchKafkasTool(t *testing.T, c *cluster.Cluster) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 		plan, err := act.New(client).PlanReset(ctx, group, test.position, predict.TopicPartition{Topic: topic, Partition: predict.AllPartitions})
-		if err != nil || len(plan.Errors) > 0 {
-			t.Fatal(err, plan.Errors)
+		// Where Kafka's tool skips to the end, the plan has the same target, but is refused.
+		others := slices.DeleteFunc(plan.Errors, func(p inspect.Problem) bool { return p.Code == act.CodeOutOfRange })
+		if err != nil || len(others) > 0 {
+			t.Fatal(err, others)
 		}
 		var ours, kafkas []string
 		for _, p := range plan.Data.Partitions {
