@@ -238,16 +238,16 @@ func TestDeadLettersReplay(t *testing.T) {
 			{"list dead --group=", exit.OK, "3        orders", "--group is empty, so it matches all records"},
 			{"replay dead --to-origin --at 0:0 --at 0:2 --execute", exit.OK, "workers  orders  orders  2", "replayed 2 of 2 dead letters with: dead-letters replay dead --at 0:0 --at 0:2 --execute --to-origin, requested by"},
 			{"replay dead --to-origin --at 0:0 --at 0:2 --execute", exit.OK, "no dead letters to send", ""},
-			{"replay dead --to-origin", exit.OK, "orders  3", "groupctl: warning: 2 of these records were already sent"},
+			{"replay dead --to-origin", exit.OK, "orders  1", "groupctl: warning: 2 records were already sent"},
 		} {
 			result := fake.run(t, append([]string{"dead-letters"}, strings.Fields(test.args)...)...)
 			result.wantCode(test.code).wantStdout(test.stdout).wantStderr(test.stderr)
 		}
-		// The warning about duplicates is printed once, before any record is sent.
+		// The warning about earlier replays is printed once, before any record is sent.
 		result := fake.run(t, "dead-letters", "replay", "dead", "--to-origin", "--rate", "0.5", "--execute")
-		warned, sending := strings.Index(result.stderr, "were already sent"), strings.Index(result.stderr, "sent 2 of 3 records")
+		warned, sending := strings.Index(result.stderr, "were already sent"), strings.Index(result.stderr, "replayed 1 of 1 dead letters")
 		if warned < 0 || sending < warned || strings.Count(result.stderr, "were already sent") != 1 {
-			t.Errorf("want one warning before the first progress line, got %v", result)
+			t.Errorf("want one warning before the audit line, got %v", result)
 		}
 		result = fake.run(t, "-o", "json", "dead-letters", "replay", "dead", "--to-origin", "--error", "a", "--execute")
 		if p := parse(t, result.stdout); len(p.Warnings) != 1 {

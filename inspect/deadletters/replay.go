@@ -24,7 +24,8 @@ const CodeNotSent inspect.Code = "NOT_SENT"
 // origin and replay count.
 //
 // Replay commits its progress after each batch of at most 500 records. If the process is killed,
-// the next replay of the same [Request] therefore duplicates at most one batch.
+// the next replay of the same [Request] therefore duplicates at most one batch. Replay also
+// commits the progress if there is nothing to send, so that it does not expire.
 //
 // Replay stops early in these cases:
 //
@@ -35,6 +36,7 @@ const CodeNotSent inspect.Code = "NOT_SENT"
 //
 // If Replay stops early, the answer's Errors has [CodeNotSent]. [Replay.Sent] counts the
 // acknowledged records, which the next replay does not send again unless their commit has failed.
+// If an open transaction hides records, Replay sends the others, and Errors has [CodeOpenTransaction].
 //
 // It requires WRITE on the destination topics, READ on the group that stores the progress
 // ([Replay.Progress]), and the ACLs of PlanReplay.
@@ -47,7 +49,7 @@ func (t *Topic) Replay(ctx context.Context, plan inspect.Answer[*Replay], rate f
 	}
 	answer, data := plan, *plan.Data
 	answer.Data = &data
-	if !data.hasGroups { // the first lookup creates __consumer_offsets, which takes a moment
+	if !data.hasGroups && len(data.log.spans) > 0 { // the first lookup creates __consumer_offsets, which takes a moment
 		rpc.New(t.client).AwaitCoordinators(ctx, &rpc.StateTopic{Kind: rpc.GroupKind, Absent: true}, []string{data.Progress})
 	}
 	// If a broker dies, the outcome of in-flight records is unknown. Let them
@@ -56,26 +58,9 @@ func (t *Topic) Replay(ctx context.Context, plan inspect.Answer[*Replay], rate f
 	defer writer.Close()
 	reader := data.log.reader.WithPatience(batchTimeout)
 	s := &sender{t: t, plan: &data, reader: reader, writer: writer, rate: rate, run: rand.Text(), next: time.Now(), matches: data.request.Filter.matcher()}
-	for _, part := range data.log.spans {
-		if err := s.send(ctx, part); err != nil {
-			p := problem.From(err, t.name, fmt.Sprintf("replay all records of %q", t.name), fmt.Sprintf("WRITE on the destination topics, and READ on %q and on the group %q", t.name, data.Progress))
-			rejected, isRejected := errors.AsType[*rejectedError](err)
-			switch {
-			case isRejected:
-				p.Message = rejected.Error()
-			case errors.Is(err, errConcurrentReplay):
-				p.Message = fmt.Sprintf("stopped, because another replay of the same records of %q is running", t.name)
-			case ctx.Err() != nil:
-				p.Message = fmt.Sprintf("the replay of %q was interrupted", t.name)
-			}
-			p.Code = CodeNotSent
-			p.Message += fmt.Sprintf("; %d of %d records were sent", data.Sent, data.Letters)
-			if !isRejected {
-				p.Message += "; repeat the same replay to resume"
-			}
-			answer.Errors = append(answer.Errors, p)
-			return answer, nil
-		}
+	if err := s.sendAll(ctx); err != nil {
+		answer.Errors = append(answer.Errors, data.notSent(ctx, err))
+		return answer, nil
 	}
 	if gone := data.Letters - data.Sent; gone > 0 {
 		answer.Errors = append(answer.Errors, inspect.Problem{
@@ -84,8 +69,35 @@ func (t *Topic) Replay(ctx context.Context, plan inspect.Answer[*Replay], rate f
 		})
 		return answer, nil
 	}
+	if data.log.hidden > 0 {
+		answer.Errors = append(answer.Errors, inspect.Problem{
+			Code: CodeOpenTransaction, Target: t.name,
+			Message: fmt.Sprintf("up to %d records of %q were not sent, because an open transaction hides them; repeat the same replay after it has ended", data.log.hidden, t.name),
+		})
+		return answer, nil
+	}
 	data.Done = true
 	return answer, nil
+}
+
+// notSent reports why a replay has stopped early.
+func (r *Replay) notSent(ctx context.Context, err error) inspect.Problem {
+	p := problem.From(err, r.Topic, fmt.Sprintf("replay all records of %q", r.Topic), fmt.Sprintf("WRITE on the destination topics, and READ on %q and on the group %q", r.Topic, r.Progress))
+	rejected, isRejected := errors.AsType[*rejectedError](err)
+	switch {
+	case isRejected:
+		p.Message = rejected.Error()
+	case errors.Is(err, errConcurrentReplay):
+		p.Message = fmt.Sprintf("stopped, because another replay of the same records of %q is running", r.Topic)
+	case ctx.Err() != nil:
+		p.Message = fmt.Sprintf("the replay of %q was interrupted", r.Topic)
+	}
+	p.Code = CodeNotSent
+	p.Message += fmt.Sprintf("; %d of %d records were sent", r.Sent, r.Letters)
+	if !isRejected {
+		p.Message += "; repeat the same replay to resume"
+	}
+	return p
 }
 
 // record builds the record to replay. It keeps the original partition, to

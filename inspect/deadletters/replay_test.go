@@ -320,31 +320,6 @@ func TestConcurrentReplays(t *testing.T) {
 	})
 }
 
-func TestPlanWarnsOfEarlierReplays(t *testing.T) {
-	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
-		b := newBilling(t, kafka, 20, "billing.replay")
-		b.fixed.Store(true)
-		one := deadletters.Request{Filter: deadletters.Filter{Error: "order 7"}}
-		b.replay(t, one)
-		if plan := b.plan(t, deadletters.Request{Filter: deadletters.Filter{Error: "order 8"}}); len(plan.Warnings) > 0 {
-			t.Errorf("disjoint filter: got warnings %v, want none", plan.Warnings)
-		}
-		all := b.plan(t, deadletters.Request{})
-		if !slices.Equal(codes(all.Warnings), []string{"SENT_BEFORE"}) || !strings.HasPrefix(all.Warnings[0].Message, "1 of these records") || len(all.Errors) > 0 {
-			t.Errorf("got warnings %v and errors %v, want only SENT_BEFORE for 1 record", all.Warnings, all.Errors)
-		}
-		// A filter too long for the commit metadata is assumed to match every
-		// record.
-		b.replay(t, deadletters.Request{Filter: deadletters.Filter{Error: "order 9", Topic: "orders", At: slices.Repeat([]deadletters.Place{{Partition: 0}, {Partition: 1}}, 500)}})
-		if all = b.plan(t, deadletters.Request{}); !strings.HasPrefix(all.Warnings[0].Message, "20 of these records") {
-			t.Errorf("got warnings %v, want SENT_BEFORE for 20 records", all.Warnings)
-		}
-		if rest := b.plan(t, one); len(rest.Warnings)+len(rest.Errors) > 0 || rest.Data.Letters != 0 {
-			t.Errorf("repeating the first request: got %+v, %v, %v, want an empty plan", rest.Data, rest.Warnings, rest.Errors)
-		}
-	})
-}
-
 func TestRecordsDeletedBeforeReplay(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		b := newBilling(t, kafka, 100, "billing.replay")

@@ -34,8 +34,9 @@ send them.
 
 By default, records go to the topic GROUP.replay, so only the group that failed receives
 them. groupkit members consume it through Config.ReplayTopic, and other clients subscribe to
-it. Nothing is sent if the group does not consume that topic. --to-origin replays to the
-original topics instead, and lists the other groups that will receive the records.
+it. Nothing is sent if the group does not consume that topic, or if it is compacted.
+--to-origin replays to the original topics instead, and lists the other groups that will
+receive the records.
 
 ` + filterHelp + `
 
@@ -43,14 +44,16 @@ Run the same command again to resume a replay, or to send newer dead-letter reco
 is stored in a consumer group whose name starts with "TOPIC.replay-". If the command is killed,
 the next run sends at most 500 records a second time.
 
-Records that were already replayed --max-replays times are skipped. If the target topic rejects
-a record, the replay stops; add --skip to resume without that record.
+Records that a replay with other flags has sent are skipped, and so are those that were already
+replayed --max-replays times. If the target topic rejects a record, the replay stops; add --skip
+to resume without that record.
 
-The exit code is 5 if some records were not sent.
+The exit code is 5 if some records were not sent, for example because an open transaction hides
+them.
 
 Needs DESCRIBE and READ on the dead-letter topic, and DESCRIBE on the groups and the target
 topics. --execute also needs WRITE on the target topics, and READ on groups with the prefix
-"TOPIC.replay-".`,
+"TOPIC.replay-". The check for compaction needs DESCRIBE_CONFIGS on the replay topic.`,
 		Example: `  groupctl -b localhost:9092 dead-letters replay orders.dead --error timeout
   groupctl -b localhost:9092 dead-letters replay orders.dead --group billing --rate 100 --execute`,
 		Annotations: map[string]string{output.SchemaAnnotation: "dead-letters-replay"},
@@ -110,7 +113,7 @@ func replay(command *cobra.Command, s *session.Session, topic string, request de
 	}
 	defer client.Close()
 	plan, err := planReplay(command.Context(), s.Timeout(), openTopic(s, client, topic, offsetsRead), request)
-	acts := execute && err == nil && len(plan.Errors) == 0 && plan.Data != nil && (plan.Data.Letters > 0 || len(request.Skip) > 0)
+	acts := execute && err == nil && len(plan.Errors) == 0 && plan.Data != nil // even without records, to renew the progress
 	if acts {
 		for _, p := range plan.Warnings { // while the user can still interrupt
 			s.Warn(p.Message)
@@ -123,7 +126,7 @@ func replay(command *cobra.Command, s *session.Session, topic string, request de
 		Table:   func(t *output.Table, r *deadletters.Replay) { replayTable(t, r, len(plan.Errors) == 0) },
 	}, plan, err)
 	switch {
-	case acts && plan.Data != nil:
+	case acts && (plan.Data.Letters > 0 || len(request.Skip) > 0):
 		s.LogAction(fmt.Sprintf("replayed %d of %d dead letters with: %s", plan.Data.Sent, plan.Data.Letters, replayCommand(command, topic)))
 	case planned && plan.Data.Letters > 0:
 		s.Say("nothing was sent; add --execute to replay these records")
