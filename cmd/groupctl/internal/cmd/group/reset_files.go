@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"slices"
 	"strconv"
@@ -23,7 +24,10 @@ import (
 // partitions.
 const maxFileBytes = 128 << 20
 
-var errTooLarge = fmt.Errorf("it is larger than %d MiB; check that it is the right file, or split it by topic", maxFileBytes>>20)
+// maxFileEntries bounds the lists in such a file, whose entries can take far more memory than text.
+const maxFileEntries = 1_000_000
+
+const sizeAdvice = "check that it is the right file, or split it by topic"
 
 // input is the file that a flag names.
 type input struct {
@@ -36,7 +40,7 @@ func (in input) read(ctx context.Context, decode func(io.Reader) error) error {
 	file, err := textfile.Open(ctx, in.path, in.stdin)
 	if err == nil {
 		defer file.Close()
-		err = decode(&boundedReader{file, maxFileBytes})
+		err = decode(http.MaxBytesReader(nil, file, maxFileBytes))
 	}
 	_, unreadable := errors.AsType[*os.PathError](err)
 	switch {
@@ -44,24 +48,27 @@ func (in input) read(ctx context.Context, decode func(io.Reader) error) error {
 		return nil
 	case ctx.Err() != nil:
 		return fmt.Errorf("interrupted while reading --%s; nothing was changed", in.flag)
+	case isTooLarge(err):
+		return exit.Usagef("cannot use --%s %s: it is larger than %d MiB; %s", in.flag, in.path, maxFileBytes>>20, sizeAdvice)
 	case unreadable:
 		return exit.Usagef("cannot read --%s: %v", in.flag, err)
 	}
 	return exit.Usagef("cannot use --%s %s: %v", in.flag, in.path, err)
 }
 
-// boundedReader fails at its limit, where [io.LimitReader] would make a file look complete.
-type boundedReader struct {
-	source io.Reader
-	left   int
+func isTooLarge(err error) bool {
+	_, is := errors.AsType[*http.MaxBytesError](err)
+	return is
 }
 
-func (r *boundedReader) Read(p []byte) (int, error) {
-	n, err := r.source.Read(p)
-	if r.left -= n; r.left < 0 {
-		return 0, errTooLarge
-	}
-	return n, err
+// listSizes counts the entries of an undo file or a plan, without storing them.
+type listSizes struct {
+	Offsets, Warnings, Errors []struct{}
+	Data                      struct{ Partitions []struct{} }
+}
+
+func (s listSizes) longest() int {
+	return max(len(s.Offsets), len(s.Warnings), len(s.Errors), len(s.Data.Partitions))
 }
 
 // decodeJSON decodes a file that groupctl wrote into each target.
@@ -69,8 +76,15 @@ func decodeJSON(text io.Reader, targets ...any) error {
 	decoder := json.NewDecoder(text)
 	var raw json.RawMessage
 	err := decoder.Decode(&raw)
-	if _, unreadable := errors.AsType[*os.PathError](err); unreadable || errors.Is(err, errTooLarge) {
+	if _, unreadable := errors.AsType[*os.PathError](err); unreadable || isTooLarge(err) {
 		return err
+	}
+	var sizes listSizes
+	if err == nil {
+		err = json.Unmarshal(raw, &sizes)
+	}
+	if sizes.longest() > maxFileEntries {
+		return fmt.Errorf("it has more than %d entries; %s", maxFileEntries, sizeAdvice)
 	}
 	for _, target := range targets {
 		if err == nil {

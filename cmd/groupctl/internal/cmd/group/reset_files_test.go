@@ -1,7 +1,8 @@
 package group
 
 import (
-	"errors"
+	"io"
+	"net/http"
 	"path/filepath"
 	"reflect"
 	"strings"
@@ -31,12 +32,18 @@ func TestLargeUndoFile(t *testing.T) {
 }
 
 func TestOversizedFilesAreErrors(t *testing.T) {
-	var saved act.SavedOffsets
-	text := `{"group": "` + strings.Repeat("x", 100) + `"}`
-	if err := decodeJSON(&boundedReader{strings.NewReader(text), 50}, &saved); !errors.Is(err, errTooLarge) {
-		t.Errorf("JSON: got %v, want %v", err, errTooLarge)
+	limited := func(text string, limit int64) io.Reader {
+		return http.MaxBytesReader(nil, io.NopCloser(iotest.OneByteReader(strings.NewReader(text))), limit)
 	}
-	if _, err := act.ReadOffsets(&boundedReader{iotest.OneByteReader(strings.NewReader("t,0,1500\n")), 6}, "g"); !errors.Is(err, errTooLarge) {
-		t.Errorf("CSV: got %v, want %v", err, errTooLarge)
+	var saved act.SavedOffsets
+	if err := decodeJSON(limited(`{"group": "`+strings.Repeat("x", 100)+`"}`, 50), &saved); !isTooLarge(err) {
+		t.Errorf("JSON: got %v, want an error about the size", err)
+	}
+	if _, err := act.ReadOffsets(limited("t,0,1500\n", 6), "g"); !isTooLarge(err) {
+		t.Errorf("CSV: got %v, want an error about the size", err)
+	}
+	text := `{"offsets": [` + strings.Repeat("{},", maxFileEntries) + `{}]}`
+	if err := decodeJSON(strings.NewReader(text), &saved); err == nil || saved.Offsets != nil {
+		t.Errorf("too many entries: got %v and %d decoded offsets, want an error and none", err, len(saved.Offsets))
 	}
 }
