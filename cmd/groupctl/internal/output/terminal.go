@@ -1,9 +1,10 @@
 package output
 
 import (
-	"cmp"
 	"io"
 	"os"
+
+	"golang.org/x/term"
 )
 
 // defaultColumns is the width assumed for a terminal that reports none.
@@ -12,11 +13,7 @@ const defaultColumns = 80
 // IsTerminal reports whether w is a terminal.
 func IsTerminal(w io.Writer) bool {
 	file, ok := w.(*os.File)
-	if !ok {
-		return false
-	}
-	info, err := file.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0
+	return ok && term.IsTerminal(int(file.Fd()))
 }
 
 // terminalColumns returns the width of w, or 0 if it is not a terminal.
@@ -24,5 +21,9 @@ func terminalColumns(w io.Writer) int {
 	if !IsTerminal(w) {
 		return 0
 	}
-	return cmp.Or(reportedColumns(w.(*os.File)), defaultColumns)
+	columns, _, err := term.GetSize(int(w.(*os.File).Fd()))
+	if err != nil || columns == 0 {
+		return defaultColumns
+	}
+	return columns
 }
