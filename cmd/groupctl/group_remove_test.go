@@ -3,6 +3,7 @@ package main
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -52,8 +53,22 @@ func TestRemovalPreviewAndExecute(t *testing.T) {
 			{"group remove-member workers --instance one", exit.OK, "one", "nothing was changed"},
 			{"group remove-member workers --instance one --execute", exit.OK, "yes", `removed 1 of 1 members of the group "workers"`},
 		} {
+			time.Sleep(time.Second) // an undo file is named after the time
 			result := fake.run(t, strings.Fields(test.args)...)
 			result.wantCode(test.code).wantStdout(test.stdout).wantStderr(test.stderr)
 		}
+	})
+}
+
+func TestAuditLineNamesTheCluster(t *testing.T) {
+	t.Chdir(t.TempDir())
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newCluster(t)
+		produceAndCommit(t, fake, "old", 0, 5, 2)
+		metadata, err := kadm.NewClient(fake.NewClient(t)).BrokerMetadata(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		fake.run(t, "group", "delete", "old", "--execute").wantStderr(", on the cluster " + metadata.Cluster + " at " + fake.address() + "\n")
 	})
 }

@@ -30,17 +30,18 @@ func TestSettingPrecedence(t *testing.T) {
 	}
 	cluster := strings.NewReplacer(addresses...)
 	folder := files(t, map[string]string{
-		"profiles": cluster.Replace("# ours\n[brokers]\nbootstrap-server = PROFILE\n\n[ file ]\nConfig = \"conf\"\ntls=true\n[both]\nconfig=conf\nbootstrap-server=PROFILE\n[tls]\ntls=true\n"),
+		"profiles": cluster.Replace("# ours\n[brokers]\nbootstrap-server = PROFILE\n\n[ file ]\nConfig = \"conf\"\ntls=true\n[both]\nconfig=conf\nbootstrap-server=PROFILE\n[tls]\ntls=true\n[login]\nconfig=login\n"),
+		"login":    "security.protocol=PLAINTEXT\n",
 		"conf":     cluster.Replace("bootstrap.servers=FILE\n"),
 	})
 	const brokers, config = "GROUPCTL_BOOTSTRAP_SERVER", "GROUPCTL_CONFIG"
+	const conflict = ""
 	for _, test := range []struct {
 		args        string
 		environment map[string]string
 		asked       string
 	}{
 		{"-b FLAG --profile brokers", map[string]string{brokers: "ENVIRONMENT"}, "flag"},
-		{"--profile brokers", map[string]string{brokers: "ENVIRONMENT"}, "environment"},
 		{"--profile brokers", nil, "profile"},
 		{"", map[string]string{"GROUPCTL_PROFILE": "brokers"}, "profile"},
 		{"--profile brokers", map[string]string{"GROUPCTL_PROFILE": "missing"}, "profile"},
@@ -48,13 +49,21 @@ func TestSettingPrecedence(t *testing.T) {
 		// A client configuration has the precedence of the source that names it.
 		{"--config @conf --profile brokers", map[string]string{brokers: "ENVIRONMENT"}, "file"},
 		{"-b FLAG --config @conf", nil, "flag"},
-		{"--profile brokers", map[string]string{config: "@conf"}, "file"},
 		{"", map[string]string{brokers: "ENVIRONMENT", config: "@conf"}, "environment"},
 		// So do its security settings.
 		{"--config @conf", map[string]string{"GROUPCTL_TLS": "true"}, "file"},
 		{"--profile tls", map[string]string{config: "@conf"}, "file"},
 		{"--profile file --tls=false", nil, "file"},
 		{"--profile file", map[string]string{"GROUPCTL_TLS": "false"}, "file"},
+		// A variable must not redirect a profile to other brokers.
+		{"--profile brokers", map[string]string{brokers: "ENVIRONMENT"}, conflict},
+		{"--profile brokers", map[string]string{config: "@conf"}, conflict},
+		{"--profile file", map[string]string{brokers: "ENVIRONMENT"}, conflict},
+		{"--profile file", map[string]string{brokers: "ENVIRONMENT", config: "@login"}, conflict},
+		{"", map[string]string{"GROUPCTL_PROFILE": "brokers", brokers: "ENVIRONMENT"}, conflict},
+		{"--profile brokers", map[string]string{brokers: "PLAINTEXT://PROFILE"}, "profile"},
+		{"--profile brokers", map[string]string{config: "@login"}, "profile"},
+		{"--profile login", map[string]string{brokers: "ENVIRONMENT"}, "environment"},
 	} {
 		getenv := func(name string) string {
 			if name == profilesVariable {
@@ -63,6 +72,10 @@ func TestSettingPrecedence(t *testing.T) {
 			return strings.ReplaceAll(cluster.Replace(test.environment[name]), "@", folder+"/")
 		}
 		result := runIn(t, session.Environment{Getenv: getenv}, append(inFolder(folder, cluster.Replace(test.args)), "topic", "leaders")...)
+		if test.asked == conflict {
+			result.wantCode(exit.Usage).wantStderr("select different brokers; unset that variable")
+			continue
+		}
 		result.wantCode(exit.OK).wantStdout("of-" + test.asked)
 	}
 }

@@ -3,6 +3,7 @@ package connection
 import (
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -13,6 +14,10 @@ import (
 // ParseAddresses validates broker addresses, and drops whitespace, empty entries and protocol
 // prefixes such as SASL_SSL://. Kafka's clients ignore the prefix too, in favor of security.protocol.
 func ParseAddresses(named []string) ([]string, error) {
+	// Checked first, because a comma in a password splits it over several entries.
+	if slices.ContainsFunc(named, func(seed string) bool { return strings.Contains(seed, "@") }) {
+		return nil, exit.Usagef("invalid address with an @: use host:port, and pass credentials with --sasl, --user and --password-file")
+	}
 	var seeds []string
 	for _, seed := range named {
 		seed = strings.TrimSpace(seed)

@@ -23,6 +23,14 @@ func TestAddresses(t *testing.T) {
 	}
 }
 
+func TestAddressErrorsShowNoPassword(t *testing.T) {
+	for _, list := range []string{"kafka://ops:hunter2@host:9092", "ops:hunter2,more@host"} {
+		if _, err := ParseAddresses(strings.Split(list, ",")); err == nil || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("%s: got %v, want an error without the password", list, err)
+		}
+	}
+}
+
 func TestArgsRepeatTheConnectionWithoutSecrets(t *testing.T) {
 	environment := map[string]string{BootstrapVariable: "other:9092", configVariable: "other.properties"}
 	for _, test := range []struct{ args, want string }{

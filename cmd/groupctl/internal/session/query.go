@@ -55,6 +55,7 @@ func Report[T any](command *cobra.Command, s *Session, q Query[T], reply inspect
 	if problem, ok := errors.AsType[inspect.Problem](err); ok && problem.Code == inspect.CodeInvalidName {
 		return exit.Usagef("%s", problem.Message)
 	}
+	s.clusterID = reply.ClusterID
 	failed := err != nil
 	s.exitCode = exit.Failure
 	if !failed {

@@ -20,6 +20,7 @@ import (
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/output"
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/settings"
 	"github.com/groupkit/groupkit/inspect/act"
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/shell"
 )
 
@@ -47,6 +48,9 @@ type Session struct {
 	timeout   time.Duration
 	exitCode  int
 	warned    map[string]bool
+	// seeds and clusterID identify the cluster in the audit line. clusterID is nil if it is unknown.
+	seeds     []string
+	clusterID *string
 }
 
 // New returns a session. Call [Session.AddFlags] before the command line is parsed.
@@ -121,7 +125,12 @@ func (s *Session) Connect(ctx context.Context) (*kgo.Client, error) {
 	if err := s.CheckFlags(); err != nil {
 		return nil, err
 	}
-	return s.connector.Connect(ctx, s.timeout)
+	client, err := s.connector.Connect(ctx, s.timeout)
+	if err != nil {
+		return nil, err
+	}
+	s.seeds = kgox.Value[[]string](client, kgo.SeedBrokers)
+	return client, nil
 }
 
 // Actor returns an actor whose suggested commands connect to the same cluster.
