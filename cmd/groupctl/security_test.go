@@ -10,7 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
@@ -113,6 +115,42 @@ func TestPasswordAuthentication(t *testing.T) {
 			return ""
 		}
 		runIn(t, session.Environment{Getenv: named, Dial: fake.Dial}, "topic", "leaders").wantCode(exit.OK)
+	})
+}
+
+func TestEncodingOfANonASCIIPassword(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := cluster{kafkatest.NewCluster(t, kfake.NumBrokers(1), kfake.EnableSASL(), kfake.Superuser("PLAIN", "p", "pä"))}
+		// Unlike Kafka, the fake would only close the connection.
+		fake.ControlKey(int16(kmsg.SASLAuthenticate), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			fake.KeepControl()
+			resp := req.ResponseKind().(*kmsg.SASLAuthenticateResponse)
+			resp.ErrorCode = kerr.SaslAuthenticationFailed.Code
+			isWrong := !strings.HasSuffix(string(req.(*kmsg.SASLAuthenticateRequest).SASLAuthBytes), "\x00pä")
+			return resp, nil, isWrong
+		})
+		const properties = "security.protocol=SASL_PLAINTEXT\r\nsasl.mechanism=PLAIN\r\nsasl.jaas.config=PlainLoginModule required username=p password="
+		const withConfig, withPasswordFile = "--config @file", "--sasl plain --user p --password-file @file"
+		for _, test := range []struct {
+			args, content string
+			works         bool
+		}{
+			{withConfig, properties + "\"p\xE4\";", true},
+			{withConfig, properties + `"p\u00e4";`, true},
+			{withConfig, "\uFEFF" + properties + `"pä";`, true},
+			{withConfig, properties + `"pä";`, false},
+			{withPasswordFile, "pä\r\n", true},
+			{withPasswordFile, "\xFF\xFEp\x00\xE4\x00\r\x00\n\x00", true},
+			{withPasswordFile, "p\xE4\r\n", false},
+		} {
+			folder := files(t, map[string]string{"file": test.content})
+			result := fake.run(t, append(inFolder(folder, test.args), "topic", "leaders")...)
+			if test.works {
+				result.wantCode(exit.OK)
+			} else {
+				result.wantCode(exit.Failure).wantStderr("non-ASCII characters, so check its encoding")
+			}
+		}
 	})
 }
 

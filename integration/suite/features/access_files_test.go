@@ -189,7 +189,7 @@ func loginFiles(token kadm.DelegationToken) []clientFile {
 		{"a password from the environment", "LOGIN", provider("env", "EnvVarConfigProvider", "${env:KAFKA_PASSWORD}"), false, nil},
 		{"accents in Latin-1", "LOGIN", start + "sasl.jaas.config=" + plain + "username=letters password=\"p\xE4ssw\xF6rd\";", false, nil},
 		{"accents, escaped", "LOGIN", start + "sasl.jaas.config=" + plain + `username=letters password="p\u00e4ssw\u00f6rd";`, false, nil},
-		{"accents in UTF-8", "LOGIN", start + "sasl.jaas.config=" + plain + `username=letters password="pässwörd";`, true, nil},
+		{"accents in UTF-8 with a byte-order mark", "LOGIN", "\xEF\xBB\xBF" + start + "sasl.jaas.config=" + plain + `username=letters password="pässwörd";`, true, nil},
 		{"accents in UTF-8, at the broker too", "LOGIN", start + "sasl.jaas.config=" + plain + `username=saved password="pässword";`, false, nil},
 		{"a comment and an octal escape in JAAS", "LOGIN", start + "sasl.jaas.config=" + plain + `/* of the tools */ username="\\141lice" password='secret';`, false, nil},
 		{"a token from a file", "TOKEN", "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\nsasl.oauthbearer.token.endpoint.url=file://@/token\n" +

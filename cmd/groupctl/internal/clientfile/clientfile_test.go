@@ -177,22 +177,13 @@ func TestValuesComeFromConfigProviders(t *testing.T) {
 	}
 }
 
-func TestNonASCIIPasswordsHaveTwoDecodings(t *testing.T) {
-	file := func(password string) []byte {
-		return []byte("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=PlainLoginModule required username=u password=\"" + password + "\";\n")
-	}
-	for _, test := range []struct{ name, password, reads, kafkaReads string }{
-		{"in UTF-8", "pä", "pä", "pÃ¤"},
-		{"in Latin-1", "p\xE4", "pä", ""},
-		{"escaped", `p\u00e4`, "pä", ""},
-		{"in ASCII", "p", "p", ""},
+func TestEncodingIsNamedIfAStoreCannotBeRead(t *testing.T) {
+	for settings, want := range map[string]bool{
+		"location=jürgen.p12": true, "location=trusted.p12\nssl.truststore.password=pä": true, "location=missing.p12": false,
 	} {
-		c, err := parse(file(test.password), "", noEnvironment)
-		if err != nil || c.Password != test.reads {
-			t.Errorf("%s: got %q, %v; want %q", test.name, c.Password, err, test.reads)
-		}
-		if c.AsKafkaReads == nil != (test.kafkaReads == "") || c.AsKafkaReads != nil && c.AsKafkaReads.Password != test.kafkaReads {
-			t.Errorf("%s: AsKafkaReads is %+v, want the password %q, or nil if that is empty", test.name, c.AsKafkaReads, test.kafkaReads)
+		_, err := parse([]byte("security.protocol=SSL\nssl.truststore."+settings), "testdata/java", noEnvironment)
+		if err == nil || strings.Contains(err.Error(), "ISO-8859-1") != want {
+			t.Errorf("%s: got %v, want an error with a hint about the encoding: %t", settings, err, want)
 		}
 	}
 }

@@ -113,7 +113,7 @@ func FuzzClientFile(f *testing.F) {
 		f.Add([]byte(text))
 	}
 	f.Fuzz(func(t *testing.T, content []byte) {
-		if text, _ := textfile.Decode(content); namesAFile(text) || namesAFile(textfile.Latin1(content)) {
+		if text, _ := textfile.DecodeProperties(content); namesAFile(text) {
 			t.Skip("the input names a file")
 		}
 		fuzztest.Bounded(t, len(content), func() {
@@ -185,7 +185,7 @@ func FuzzPKCS12(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(unprotected, "")
-	fuzzStore(f, readPKCS12, "own.p12", "trusted.p12")
+	fuzzStore(f, readPKCS12, "own.p12", "trusted.p12", "several.p12")
 }
 
 // checkDecryption checks that an EncryptedPrivateKeyInfo gives an error or a valid key.

@@ -46,7 +46,11 @@ func TestPropertiesAreReadAsJavaReadsThem(t *testing.T) {
 				want[decode(key)] = decode(value)
 			}
 		}
-		read, err := parseProperties(textfile.Latin1([]byte(text)))
+		decoded, err := textfile.DecodeProperties([]byte(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		read, err := parseProperties(decoded)
 		got := map[string]string{}
 		for key, property := range read {
 			got[key] = property.value

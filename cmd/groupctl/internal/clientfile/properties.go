@@ -6,6 +6,9 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf16"
+	"unicode/utf8"
+
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/textfile"
 )
 
 // property is a value and the range of lines that it spans.
@@ -35,11 +38,29 @@ func (p property) pathHint() string {
 	return `; a backslash starts an escape in a properties file, so separate directories with / or \\`
 }
 
+// EncodingAdvice explains how to write non-ASCII characters in a properties file.
+const EncodingAdvice = `like Kafka's tools, groupctl reads a properties file as ISO-8859-1; write other characters as \u escapes, such as \u00e4 for ä, or save it as UTF-8 with a byte-order mark`
+
+// HasNonASCII reports whether text depends on the encoding in which it was read.
+func HasNonASCII(text string) bool {
+	return strings.ContainsFunc(text, func(letter rune) bool { return letter >= utf8.RuneSelf })
+}
+
+// encodingHint returns the end of an error message that the encoding of the given properties may explain, or "".
+func (r *reader) encodingHint(keys ...string) string {
+	for _, key := range keys {
+		if HasNonASCII(r.properties[key].value) {
+			return "; " + key + " has non-ASCII characters: " + EncodingAdvice
+		}
+	}
+	return ""
+}
+
 // parseProperties parses text as java.util.Properties.load does: one pair per line, comments after # or !,
-// and a trailing backslash to continue a line. The last value of a repeated key wins. Lines must end in "\n".
+// and a trailing backslash to continue a line. The last value of a repeated key wins.
 func parseProperties(text string) (map[string]property, error) {
 	values := map[string]property{}
-	lines := strings.Split(text, "\n")
+	lines := textfile.Lines(text)
 	for i := 0; i < len(lines); i++ {
 		var line strings.Builder
 		first := i + 1

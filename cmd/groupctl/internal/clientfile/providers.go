@@ -35,7 +35,7 @@ func (r *reader) get(key string) string {
 	if strings.Contains(value, "${") && r.properties["config.providers"].value != "" {
 		var err error
 		if value, err = r.resolve(value); err != nil && r.err == nil {
-			r.err = fmt.Errorf("%s %w", r.where(key), err)
+			r.err = fmt.Errorf("%s %w%s", r.where(key), err, r.encodingHint(key))
 		}
 	}
 	return strings.TrimFunc(value, func(letter rune) bool { return letter <= ' ' })
@@ -89,7 +89,7 @@ func (r *reader) provide(provider, path, key string) (string, error) {
 		if err != nil {
 			return "", fmt.Errorf("refers to a file that cannot be read: %w", withoutPath(err))
 		}
-		return strings.TrimRight(text, "\n"), nil
+		return strings.TrimRight(text, "\r\n"), nil
 	case "EnvVarConfigProvider":
 		found := r.getenv(key)
 		if found == "" {

@@ -3,6 +3,7 @@ package clientfile
 import (
 	"bytes"
 	"cmp"
+	"crypto"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
@@ -13,16 +14,20 @@ import (
 
 	"github.com/pavlo-v-chernykh/keystore-go/v4"
 	"github.com/youmark/pkcs8"
-	"software.sslmate.com/src/go-pkcs12"
 
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/textfile"
 )
 
-// store is what a truststore or keystore holds, in PEM.
-type store struct{ authorities, chain, key []byte }
+// store is what a truststore or keystore holds. As in Java, the authorities are its trusted certificates, and the
+// first certificate of each key's chain.
+type store struct {
+	authorities []byte // PEM
+	pairs       []KeyPair
+}
 
 var (
 	errStorePassword = errors.New("its password is missing or wrong; test the password with keytool -list")
+	errJCEKS         = errors.New("groupctl does not support the type JCEKS; convert it with keytool -importkeystore -srcstoretype JCEKS -deststoretype PKCS12")
 	errDamagedKey    = errors.New("it is damaged; restore it, or export it again")
 )
 
@@ -30,17 +35,17 @@ var (
 func (c *Config) stores(r *reader, folder string) (err error) {
 	// Each read has its own reader, because a reader keeps its first error.
 	readCA := func() ([]byte, error) { return r.with(r.properties).authorities(folder) }
-	readKeyPair := func() (certificate, key []byte, err error) { return r.with(r.properties).keyPair(folder) }
+	readKeyPairs := func() ([]KeyPair, error) { return r.with(r.properties).keyPairs(folder) }
 	if r.has("ssl.truststore.location") || r.has("config.providers") {
 		c.ReadCA = readCA
 	}
 	if r.has("ssl.keystore.location") || r.has("config.providers") {
-		c.ReadKeyPair = readKeyPair
+		c.ReadKeyPairs = readKeyPairs
 	}
 	if c.CA, err = readCA(); err != nil {
 		return err
 	}
-	c.Certificate, c.Key, err = readKeyPair()
+	c.KeyPairs, err = readKeyPairs()
 	return err
 }
 
@@ -57,19 +62,26 @@ func (r *reader) authorities(folder string) ([]byte, error) {
 	return inline, r.err
 }
 
-// keyPair returns the client's certificate chain and its decrypted key.
-func (r *reader) keyPair(folder string) (chain, key []byte, err error) {
+// keyPairs returns the client's certificate chains with their decrypted keys.
+func (r *reader) keyPairs(folder string) ([]KeyPair, error) {
 	own, err := r.store("keystore", folder)
 	if err != nil {
-		return nil, nil, cmp.Or(r.err, err)
+		return nil, cmp.Or(r.err, err)
 	}
-	if own.key == nil {
-		own.chain, own.key = NormalPEM(r.get("ssl.keystore.certificate.chain")), NormalPEM(r.get("ssl.keystore.key"))
+	if own.pairs == nil {
+		own.pairs = []KeyPair{{Chain: NormalPEM(r.get("ssl.keystore.certificate.chain")), Key: NormalPEM(r.get("ssl.keystore.key"))}}
 	}
-	if key, err = decrypted(own.key, r.get("ssl.key.password")); err != nil {
-		err = fmt.Errorf("cannot decrypt the client key with %s: %w", r.where("ssl.key.password"), err)
+	var pairs []KeyPair
+	for _, pair := range own.pairs {
+		if pair.Key, err = decrypted(pair.Key, r.get("ssl.key.password")); err != nil {
+			err = fmt.Errorf("cannot decrypt the client key with %s: %w%s", r.where("ssl.key.password"), err, r.encodingHint("ssl.key.password"))
+			return nil, cmp.Or(r.err, err)
+		}
+		if len(pair.Chain) > 0 {
+			pairs = append(pairs, pair)
+		}
 	}
-	return own.chain, key, cmp.Or(r.err, err)
+	return pairs, r.err
 }
 
 // store reads the file that ssl.KIND.location names, if it names one.
@@ -88,31 +100,36 @@ func (r *reader) store(kind, folder string) (store, error) {
 	}
 	content, err := r.files.ReadBytes(location)
 	if err != nil {
-		return store{}, fmt.Errorf("%s names a file that cannot be read: %w%s", r.where(key), withoutPath(err), r.properties[key].pathHint())
+		return store{}, fmt.Errorf("%s names a file that cannot be read: %w%s%s", r.where(key), withoutPath(err), r.properties[key].pathHint(), r.encodingHint(key))
 	}
 	password := r.get("ssl." + kind + ".password")
 	var s store
 	switch {
 	case bytes.HasPrefix(content, []byte{0xFE, 0xED, 0xFE, 0xED}):
 		s, err = readJKS(content, password, cmp.Or(r.get("ssl.key.password"), password))
+	case bytes.HasPrefix(content, []byte{0xCE, 0xCE, 0xCE, 0xCE}):
+		err = errJCEKS
 	case len(content) > 1 && content[0] == 0x30 && content[1] >= 0x80:
 		s, err = readPKCS12(content, password)
 	default:
 		var text string
 		text, err = textfile.Decode(content)
 		blocks := NormalPEM(text)
-		s = store{blocks, blocks, blocks}
+		s.authorities = blocks
+		if holds(blocks, "PRIVATE KEY") {
+			s.pairs = []KeyPair{{Chain: blocks, Key: blocks}}
+		}
 	}
 	switch {
 	case err != nil:
 	// Without these two checks, an empty store would be treated as not configured.
 	case kind == "truststore" && !holds(s.authorities, "CERTIFICATE"):
 		err = errors.New("it contains no trusted certificate")
-	case kind == "keystore" && !holds(s.key, "PRIVATE KEY"):
+	case kind == "keystore" && len(s.pairs) == 0:
 		err = errors.New("it contains no private key that ssl.key.password or ssl.keystore.password can decrypt")
 	}
 	if err != nil {
-		return s, fmt.Errorf("%s names a store that cannot be used: %w", r.where(key), err)
+		return s, fmt.Errorf("%s names a store that cannot be used: %w%s", r.where(key), err, r.encodingHint("ssl."+kind+".password", "ssl.key.password"))
 	}
 	return s, nil
 }
@@ -125,38 +142,6 @@ func holds(text []byte, kind string) bool {
 		}
 	}
 	return false
-}
-
-// readPKCS12 reads a store with trusted certificates, or with a key and its chain. As in Java, a key store
-// that is used as a truststore trusts the first certificate of its chain.
-func readPKCS12(content []byte, password string) (s store, err error) {
-	if iterations(content, 0) > maxIterations {
-		return s, errIterations
-	}
-	trusted, err := pkcs12.DecodeTrustStore(content, password)
-	if errors.Is(err, pkcs12.ErrIncorrectPassword) {
-		return s, errStorePassword
-	}
-	if err == nil {
-		for _, certificate := range trusted {
-			s.authorities = append(s.authorities, certificateBlock(certificate.Raw)...)
-		}
-		return s, nil
-	}
-	key, certificate, others, err := pkcs12.DecodeChain(content, password)
-	if errors.Is(err, pkcs12.ErrIncorrectPassword) {
-		return s, errStorePassword
-	}
-	if err != nil {
-		return s, err
-	}
-	s.authorities = certificateBlock(certificate.Raw)
-	s.chain = s.authorities
-	for _, other := range others {
-		s.chain = append(s.chain, certificateBlock(other.Raw)...)
-	}
-	s.key, err = keyBlock(key)
-	return s, err
 }
 
 func readJKS(content []byte, password, keyPassword string) (s store, err error) {
@@ -175,12 +160,15 @@ func readJKS(content []byte, password, keyPassword string) (s store, err error) 
 			continue
 		}
 		s.authorities = append(s.authorities, certificateBlock(chain[0].Content)...)
-		if own, err := entries.GetPrivateKeyEntry(alias, []byte(keyPassword)); err == nil && s.key == nil {
-			s.key = pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: own.PrivateKey})
-			for _, certificate := range chain {
-				s.chain = append(s.chain, certificateBlock(certificate.Content)...)
-			}
+		own, err := entries.GetPrivateKeyEntry(alias, []byte(keyPassword))
+		if err != nil {
+			continue
 		}
+		pair := KeyPair{Key: pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: own.PrivateKey})}
+		for _, certificate := range chain {
+			pair.Chain = append(pair.Chain, certificateBlock(certificate.Content)...)
+		}
+		s.pairs = append(s.pairs, pair)
 	}
 	return s, nil
 }
@@ -220,7 +208,7 @@ func certificateBlock(der []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
 }
 
-func keyBlock(key any) ([]byte, error) {
+func keyBlock(key crypto.PrivateKey) ([]byte, error) {
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), err
 }

@@ -4,11 +4,13 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/asn1"
+	"encoding/pem"
 	"errors"
 	"math/big"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -72,9 +74,84 @@ func TestStoresOfJavaAreRead(t *testing.T) {
 		if trusts := x509.NewCertPool().AppendCertsFromPEM(c.CA); trusts != test.trusts {
 			t.Errorf("%s: has trusted certificates: %v, want %v", test.text, trusts, test.trusts)
 		}
-		if pair, err := tls.X509KeyPair(c.Certificate, c.Key); (err == nil) != test.has || err == nil && pair.Leaf.Subject.CommonName != "client" {
-			t.Errorf("%s: loading the key pair returned %v, want a pair for client: %v", test.text, err, test.has)
+		if got := chainsOf(t, c); slices.Equal(got, []string{"client"}) != test.has {
+			t.Errorf("%s: got the key pairs %q, want one for client: %v", test.text, got, test.has)
 		}
+	}
+}
+
+// namesIn returns the common names of the certificates in PEM text.
+func namesIn(t *testing.T, text []byte) (names []string) {
+	t.Helper()
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type != "CERTIFICATE" {
+			continue
+		}
+		certificate, err := x509.ParseCertificate(block.Bytes)
+		if err != nil {
+			t.Fatal(err)
+		}
+		names = append(names, certificate.Subject.CommonName)
+	}
+	return names
+}
+
+// chainsOf checks that each key matches its certificate, and returns the names in each chain.
+func chainsOf(t *testing.T, c Config) (chains []string) {
+	t.Helper()
+	for _, pair := range c.KeyPairs {
+		if _, err := tls.X509KeyPair(pair.Chain, pair.Key); err != nil {
+			t.Error(err)
+		}
+		chains = append(chains, strings.Join(namesIn(t, pair.Chain), " "))
+	}
+	return slices.Sorted(slices.Values(chains))
+}
+
+// keytoolEntries generates stores with several entries. The key of "first" is signed by "issuer", which is not a
+// trusted entry, and "second" is self-signed.
+const keytoolEntries = `set -e; cd testdata/java; rm -f several.* legacy.p12
+work=$(mktemp -d); kt() { keytool -noprompt "$@"; }
+new() { name=$1; shift; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 36500 -subj /CN=$name -keyout $work/$name.key -out $work/$name.crt "$@"; }
+new ca; new issuer; new second; new first -CA $work/issuer.crt -CAkey $work/issuer.key
+openssl pkcs12 -export -in $work/first.crt -inkey $work/first.key -certfile $work/issuer.crt -name first -password pass:changeit -out $work/first.p12
+openssl pkcs12 -export -in $work/second.crt -inkey $work/second.key -name second -password pass:changeit -out $work/second.p12
+add() { kt -importkeystore -srckeystore $1 -srcstorepass changeit -destkeystore $2 -deststoretype $3 -deststorepass changeit $4; }
+kt -importcert -alias ca -file $work/ca.crt -keystore several.p12 -storetype PKCS12 -storepass changeit
+kt -importcert -alias ca -file $work/ca.crt -keystore legacy.p12 -storetype PKCS12 -storepass changeit -J-Dkeystore.pkcs12.legacy
+add $work/first.p12 legacy.p12 PKCS12 -J-Dkeystore.pkcs12.legacy
+add $work/first.p12 several.p12 PKCS12
+add $work/second.p12 several.p12 PKCS12
+add several.p12 several.jks JKS
+add several.p12 several.jceks JCEKS
+rm -r "$work"`
+
+func TestStoresAreSetsOfEntries(t *testing.T) {
+	if *askJava {
+		if out, err := exec.Command("sh", "-c", keytoolEntries).CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+	}
+	read := func(name string) (Config, error) {
+		text := "security.protocol=SSL"
+		for _, kind := range []string{"truststore", "keystore"} {
+			text += "\nssl." + kind + ".location=" + name + "\nssl." + kind + ".password=changeit"
+		}
+		return parse([]byte(text), "testdata/java", noEnvironment)
+	}
+	for name, want := range map[string]struct{ trusted, chains []string }{
+		"several.p12": {[]string{"ca", "first", "second"}, []string{"first issuer", "second"}},
+		"several.jks": {[]string{"ca", "first", "second"}, []string{"first issuer", "second"}},
+		"legacy.p12":  {[]string{"first"}, []string{"first issuer"}}, // its marks of trust cannot be read
+	} {
+		c, err := read(name)
+		trusted := slices.Sorted(slices.Values(namesIn(t, c.CA)))
+		if chains := chainsOf(t, c); err != nil || !slices.Equal(trusted, want.trusted) || !slices.Equal(chains, want.chains) {
+			t.Errorf("%s: got %v, trusted %q and the chains %q, want %q and %q", name, err, trusted, chains, want.trusted, want.chains)
+		}
+	}
+	if _, err := read("several.jceks"); !errors.Is(err, errJCEKS) {
+		t.Errorf("got %v, want %v", err, errJCEKS)
 	}
 }
 

@@ -21,16 +21,17 @@ func newTLSSource(c clientfile.Config, report func(error)) (tlsSource, error) {
 	if err != nil {
 		return nil, err
 	}
-	certificate, err := certificateOf(c, report)
+	certificates, err := certificatesOf(c, report)
 	if err != nil {
 		return nil, err
 	}
 	offer := func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
-		current := certificate()
-		if current == nil || request.SupportsCertificate(current) != nil {
-			return new(tls.Certificate), nil // the server may not require one
+		for _, certificate := range certificates() {
+			if request.SupportsCertificate(&certificate) == nil {
+				return &certificate, nil
+			}
 		}
-		return current, nil
+		return new(tls.Certificate), nil // the server may not require one
 	}
 	return func() *tls.Config {
 		config := &tls.Config{
@@ -81,31 +82,41 @@ func parseRoots(authorities []byte) (*x509.CertPool, error) {
 	return roots, nil
 }
 
-// certificateOf returns the source of the client certificate, which yields nil for none.
-func certificateOf(c clientfile.Config, report func(error)) (func() *tls.Certificate, error) {
-	if len(c.Certificate) == 0 {
-		return func() *tls.Certificate { return nil }, nil
+// certificatesOf returns the source of the client certificates.
+func certificatesOf(c clientfile.Config, report func(error)) (func() []tls.Certificate, error) {
+	if len(c.KeyPairs) == 0 {
+		return func() []tls.Certificate { return nil }, nil
 	}
-	first, err := parseKeyPair(c.Certificate, c.Key)
-	if c.ReadKeyPair == nil {
-		return func() *tls.Certificate { return first }, err
+	first, err := parseKeyPairs(c.KeyPairs)
+	if c.ReadKeyPairs == nil {
+		return func() []tls.Certificate { return first }, err
 	}
-	read := func() (*tls.Certificate, error) {
-		certificate, key, err := c.ReadKeyPair()
+	read := func() ([]tls.Certificate, error) {
+		pairs, err := c.ReadKeyPairs()
 		if err != nil {
 			return nil, err
 		}
-		return parseKeyPair(certificate, key)
+		return parseKeyPairs(pairs)
 	}
 	return renewing(first, read, report), err
 }
 
-func parseKeyPair(certificate, key []byte) (*tls.Certificate, error) {
-	pair, err := tls.X509KeyPair(certificate, key)
-	if err != nil {
-		return nil, fmt.Errorf("invalid client certificate or key: %w", err)
+// parseKeyPairs fails only if no pair is usable, because a store may also hold keys for other purposes.
+func parseKeyPairs(pairs []clientfile.KeyPair) ([]tls.Certificate, error) {
+	var certificates []tls.Certificate
+	failure := errors.New("there is no certificate")
+	for _, pair := range pairs {
+		certificate, err := tls.X509KeyPair(pair.Chain, pair.Key)
+		if err != nil {
+			failure = err
+			continue
+		}
+		certificates = append(certificates, certificate)
 	}
-	return &pair, nil
+	if certificates == nil {
+		return nil, fmt.Errorf("invalid client certificate or key: %w", failure)
+	}
+	return certificates, nil
 }
 
 func verifyChain(chain []*x509.Certificate, roots *x509.CertPool) error {

@@ -82,7 +82,7 @@ func settingNames(root *cobra.Command) []string {
 func parseProfiles(text string, known []string) (map[string]map[string]string, error) {
 	profiles := map[string]map[string]string{}
 	var profile map[string]string
-	for i, line := range strings.Split(text, "\n") {
+	for i, line := range textfile.Lines(text) {
 		line = strings.TrimSpace(line)
 		if line == "" || line[0] == '#' || line[0] == ';' {
 			continue

@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -29,9 +30,7 @@ func saved(text string) map[string]string {
 	return map[string]string{
 		"UTF-8":                             text,
 		"UTF-8 with a mark":                 "\xEF\xBB\xBF" + text,
-		"UTF-16, low byte first":            utf16Of(text, true),
 		"UTF-16, low byte first, a mark":    "\xFF\xFE" + utf16Of(text, true),
-		"UTF-16, high byte first":           utf16Of(text, false),
 		"UTF-16, high byte first, a mark":   "\xFE\xFF" + utf16Of(text, false),
 		"lines end in CR LF":                strings.ReplaceAll(text, "\n", "\r\n"),
 		"lines end in CR":                   strings.ReplaceAll(text, "\n", "\r"),
@@ -44,43 +43,23 @@ func TestAllEncodingsDecodeToTheSameText(t *testing.T) {
 	for name, content := range saved(text) {
 		t.Run(name, func(t *testing.T) {
 			got, err := Decode([]byte(content))
-			if err != nil || got != text {
-				t.Errorf("got %q, %v; want %q", got, err, text)
+			if err != nil || !slices.Equal(Lines(got), strings.Split(text, "\n")) {
+				t.Errorf("got %q, %v; want the lines of %q", got, err, text)
 			}
 			slow, err := io.ReadAll(NewReader(iotest.OneByteReader(strings.NewReader(content))))
-			if err != nil || string(slow) != text {
-				t.Errorf("byte by byte: got %q, %v; want %q", slow, err, text)
+			if err != nil || string(slow) != got {
+				t.Errorf("byte by byte: got %q, %v; want %q", slow, err, got)
 			}
 		})
 	}
 }
 
-func TestBytesThatAreNotUTF8AreLatin1(t *testing.T) {
-	for content, want := range map[string]string{
-		"p\xE4ssw\xF6rd\n": "pässwörd\n",
-		"\xE9":             "é",
-		"a\xC3":            "aÃ",
-		"ä\xE4":            "ää",
-		"\uFFFD":           "\uFFFD",
-		"":                 "",
-		"\n":               "\n",
-	} {
-		if got, err := Decode([]byte(content)); err != nil || got != want {
-			t.Errorf("%q: got %q, %v; want %q", content, got, err, want)
-		}
-	}
-}
-
-func TestLatin1DecodesEachByteAsACharacter(t *testing.T) {
-	if got := Latin1([]byte("ä\r\nb")); got != "Ã¤\nb" {
-		t.Errorf("got %q, want %q", got, "Ã¤\nb")
-	}
-}
-
-func TestUTF32IsRejectedByName(t *testing.T) {
-	for _, content := range []string{"\xFF\xFE\x00\x00a\x00\x00\x00", "\x00\x00\xFE\xFF\x00\x00\x00a"} {
-		if got, err := Decode([]byte(content)); err == nil || !strings.Contains(err.Error(), "UTF-32") {
-			t.Errorf("%q: got %q, %v; want an error about UTF-32", content, got, err)
+func TestEncodingsWithNULAreRejectedByName(t *testing.T) {
+	for _, content := range []string{"\xFF\xFE\x00\x00a\x00\x00\x00", "\x00\x00\xFE\xFF\x00\x00\x00a", utf16Of("a=1", true), utf16Of("a=1", false)} {
+		for _, decode := range []func([]byte) (string, error){Decode, DecodeProperties} {
+			if got, err := decode([]byte(content)); err == nil || !strings.Contains(err.Error(), "UTF-32, or UTF-16 without") {
+				t.Errorf("%q: got %q, %v; want an error that names the encodings", content, got, err)
+			}
 		}
 	}
 }
@@ -89,10 +68,10 @@ func TestALineArrivesBeforeTheNextIsWritten(t *testing.T) {
 	in, out := io.Pipe()
 	defer out.Close()
 	lines := bufio.NewReader(NewReader(in))
-	for _, line := range []string{"\n", "{}\r\n", "ä\n"} {
+	for _, line := range []string{"{}\r\n", "\n", "ä\n"} {
 		go func() { _, _ = io.WriteString(out, line) }()
-		if got, err := lines.ReadString('\n'); err != nil || got != strings.ReplaceAll(line, "\r", "") {
-			t.Errorf("got %q, %v; want the line %q without CR", got, err, line)
+		if got, err := lines.ReadString('\n'); err != nil || got != line {
+			t.Errorf("got %q, %v; want the line %q", got, err, line)
 		}
 	}
 }
