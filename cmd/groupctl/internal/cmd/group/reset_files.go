@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"unicode/utf8"
 
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/output"
@@ -78,6 +79,9 @@ func decodeJSON(text io.Reader, targets ...any) error {
 	err := decoder.Decode(&raw)
 	if _, unreadable := errors.AsType[*os.PathError](err); unreadable || isTooLarge(err) {
 		return err
+	}
+	if !utf8.Valid(raw) { // package json would replace the characters
+		return errors.New("it is not valid UTF-8; save it as UTF-8")
 	}
 	var sizes listSizes
 	if err == nil {

@@ -47,3 +47,10 @@ func TestOversizedFilesAreErrors(t *testing.T) {
 		t.Errorf("too many entries: got %v and %d decoded offsets, want an error and none", err, len(saved.Offsets))
 	}
 }
+
+func TestUndoFileInAnotherEncodingIsRejectedByName(t *testing.T) {
+	var saved act.SavedOffsets
+	if err := decodeJSON(strings.NewReader("{\"group\": \"m\xFCller\"}"), &saved); err == nil || !strings.Contains(err.Error(), "UTF-8") {
+		t.Errorf("got %v and the group %q, want an error about UTF-8", err, saved.Group)
+	}
+}
