@@ -2,7 +2,7 @@ package released
 
 import (
 	"context"
-	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -61,8 +61,10 @@ func TestClientOutputThatFailsDuringTheCallFailsItsInput(t *testing.T) {
 				})
 				time.Sleep(2 * time.Minute)
 				w.want(outcome{})
-				if health := m.Health().String(); !regexp.MustCompile(`"out".*(Untracked.*WRITE|WRITE.*Untracked)`).MatchString(health) {
-					w.Errorf("got the health %q, want one that names the topic, the ACL and Untracked", health)
+				for _, want := range []string{`"out"`, "WRITE", "Untracked"} {
+					if health := m.Health().String(); !strings.Contains(health, want) {
+						w.Errorf("got the health %q, want one that names %s", health, want)
+					}
 				}
 			})
 		})

@@ -112,6 +112,7 @@ func TestFailedRecordsWaitForATopicThatKeepsThem(t *testing.T) {
 				if _, err := newAdmin(t, kafka).AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: c.name, Value: &c.right}}, c.topic); err != nil {
 					t.Fatal(err)
 				}
+				kafka.ProduceRecords(&kgo.Record{Topic: "t", Partition: 1, Value: []byte("b")}) // so that the new member has finished a record
 				time.Sleep(20 * time.Second)
 				if got := kafka.Committed("g", "t"); got[0] != 1 || len(kafka.Records(c.topic)) != 1 || m.Health().Err != nil {
 					t.Errorf("got the commits %v and Health %q after the fix, want the record written and committed, and no error", got, m.Health())
