@@ -13,7 +13,7 @@ type Answer[T any] struct {
 	// ClusterID is the cluster ID, or nil if the broker did not send it.
 	ClusterID *string `json:"clusterId"`
 	// ObservedAt is when the call began, in UTC by the local clock. No data in the answer is older,
-	// except for topic configs while ZooKeeper may be down, with a warning; see [SkipTopicConfigs].
+	// except for topic configs while ZooKeeper may be down, with a warning; see [ReadTopicConfigs].
 	ObservedAt time.Time `json:"observedAt"`
 	// Data is the result. If nothing could be read, it is T's zero value: a nil slice, or a struct
 	// of nil fields.

@@ -20,7 +20,7 @@ import (
 type zooKeeperCluster struct {
 	*kafkatest.ZooKeeper
 	t           *testing.T
-	address     string
+	fake        *kafkatest.Cluster
 	environment map[string]string
 }
 
@@ -35,20 +35,55 @@ func newZooKeeperCluster(t *testing.T, versions kfake.Opt) zooKeeperCluster {
 	if err := kadm.NewClient(client).CommitAllOffsets(t.Context(), "g", offsets); err != nil {
 		t.Fatal(err)
 	}
-	return zooKeeperCluster{ZooKeeper: fake.NewZooKeeper(t, kmsg.DescribeConfigs), t: t, address: fake.ListenAddrs()[0]}
+	return zooKeeperCluster{ZooKeeper: fake.NewZooKeeper(t, kmsg.DescribeConfigs), t: t, fake: fake}
 }
 
 func (c zooKeeperCluster) run(command string) outcome {
 	c.t.Helper()
 	env := session.Environment{Dial: c.Dial, Getenv: func(name string) string { return c.environment[name] }}
-	return runIn(c.t, env, strings.Fields(command+" -b "+c.address)...)
+	return runIn(c.t, env, strings.Fields(command+" -b "+c.fake.ListenAddrs()[0])...)
 }
 
+// readingCommands are the commands that can use topic configs, with a part of their output.
+var readingCommands = map[string]string{
+	"group list --lag": "AGE", "group describe g": "AGE", "group explain g": "EMPTY", "group coordinator g": "yes",
+	"topic leaders": "orders", "impact --brokers-down 0": "orders", "elect preferred orders:0": "orders",
+}
+
+func TestZooKeeperOutageBlocksNoThreadByDefault(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		c := newZooKeeperCluster(t, kafkatest.WithoutKRaft())
+		kafkatest.ShowZooKeeper(t, c.fake)
+		c.StopFor(time.Hour)
+		for command, want := range readingCommands {
+			c.run(command).wantStdout(want).wantNotInStderr("may be down")
+		}
+		c.run("watch groups g --for 30s --stall-after 5s").wantCode(exit.OK)
+		if got := c.Blocked(); got != 0 {
+			t.Errorf("got %d blocked threads, want 0", got)
+		}
+	})
+}
+
+func TestZooKeeperCommandsThatNeedConfigsNameTheFlag(t *testing.T) {
+	const flag = "--skip-topic-configs=false"
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		c := newZooKeeperCluster(t, kafkatest.WithoutKRaft())
+		kafkatest.ShowZooKeeper(t, c.fake)
+		for _, command := range []string{"topic leaders --under-min-isr", "impact --brokers-back 0"} {
+			c.run(command).wantCode(exit.Partial).wantStderr(flag).wantStderr("can block the brokers")
+			c.run(command + " " + flag).wantNotInStderr(flag)
+		}
+		c.run("topic leaders --under-min-isr " + flag).wantCode(exit.OK)
+		for _, command := range []string{"topic leaders --offline", "group coordinator g", "group describe g --max-lag 5"} {
+			c.run(command).wantCode(exit.OK).wantNotInStderr("topic configs")
+		}
+	})
+}
+
+// The brokers show neither ZooKeeper nor KRaft.
 func TestZooKeeperOutage(t *testing.T) {
-	for command, want := range map[string]string{
-		"group list --lag": "AGE", "group describe g": "AGE", "group explain g": "EMPTY", "group coordinator g": "yes",
-		"topic leaders": "orders", "impact --brokers-down 0": "orders", "elect preferred orders:0": "orders",
-	} {
+	for command, want := range readingCommands {
 		t.Run(command, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
 				c := newZooKeeperCluster(t, kafkatest.WithoutKRaft())

@@ -22,6 +22,7 @@ func TestZooKeeperOutageKeepsTheTimeUntilLoss(t *testing.T) {
 	}
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kafkatest.WithoutKRaft())
+		kafkatest.ShowZooKeeper(t, fake)
 		produce(t, fake, 10)
 		commit(t, fake, "g", 1)
 		zooKeeper := fake.NewZooKeeper(t, kmsg.DescribeConfigs)

@@ -90,7 +90,7 @@ func earlyConsumerGroupIsListed(t *testing.T, c *cluster.Cluster, broker int32) 
 func uncleanElectionsAreAsPredicted(t *testing.T, c *cluster.Cluster, unclean bool) {
 	const leader, follower = 1, 2
 	client := harness.NewClient(t, c, kgo.DialTimeout(2*time.Second))
-	in, admin := inspect.New(client), kadm.NewClient(client)
+	in, admin := inspect.New(client, inspect.ReadTopicConfigs()), kadm.NewClient(client)
 	topic := harness.NewPlacedTopic(t, c, [][]int32{{leader, follower}})
 	allowed := []kadm.AlterConfig{{Name: "unclean.leader.election.enable", Value: new("true")}, {Name: "min.insync.replicas", Value: new("1")}}
 	altered, err := admin.AlterTopicConfigs(t.Context(), allowed, topic)

@@ -73,9 +73,9 @@ func TestZooKeeperOutageWithCancelingCallers(t *testing.T) {
 	wantTraffic()
 
 	restart := stopZooKeeper(t, c)
-	shared := inspect.New(m.Client())
+	shared := inspect.New(m.Client(), inspect.ReadTopicConfigs())
 	wantBlocked(1, func() *inspect.Inspector { return shared })
-	wantBlocked(len(c.NodeIDs()), func() *inspect.Inspector { return inspect.New(m.Client()) })
+	wantBlocked(len(c.NodeIDs()), func() *inspect.Inspector { return inspect.New(m.Client(), inspect.ReadTopicConfigs()) })
 
 	// The other consumer has committed nothing, so the member must list the offsets of its new partitions.
 	if got := handled.Distinct(); got == produced {

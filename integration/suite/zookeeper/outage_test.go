@@ -72,29 +72,29 @@ func TestZooKeeperOutage(t *testing.T) {
 	awaitLine(t, &controller.stderr, "disconnected")
 
 	const exporter, watch = "exporter --listen 127.0.0.1:0 --every 2s --rate 20", "watch groups --stall-after 2s"
-	const flag = " --skip-topic-configs"
+	const skip, read = " --skip-topic-configs", " --skip-topic-configs=false"
 	withConfigs := []string{"group list --lag", "group explain stuck", "group coordinator stuck", "topic leaders " + topic, "group describe stuck --partitions"}
 	others := []string{
 		"cluster brokers", "cluster controller", "group list --topic " + topic, "offsets dump live", "plan live --add-members 2",
 		"group reset stuck --by 0", "group delete stuck", "group delete-offsets stuck --topic " + topic,
 		"impact --brokers-down 1", "elect preferred " + topic + ":0", "dead-letters list " + topic,
 	}
-	follow(t, groupctl(exporter+flag))
-	awaitLine(t, &follow(t, groupctl(watch+flag)).stdout, "stalled")
+	follow(t, groupctl(exporter+skip))
+	awaitLine(t, &follow(t, groupctl(watch)).stdout, "stalled")
 	for _, command := range slices.Concat(withConfigs, others) {
-		if out, err := groupctl(command + flag).Output(); len(out) == 0 {
+		if out, err := groupctl(command).Output(); len(out) == 0 {
 			t.Errorf("%s: got no output and %v, want a result", command, err)
 		}
 	}
-	wantBlocked("all commands with"+flag, 0)
+	wantBlocked("all commands, and the exporter with"+skip, 0)
 
 	awaitLine(t, &follow(t, groupctl(exporter)).stderr, "ZooKeeper may be down")
-	awaitLine(t, &follow(t, groupctl(watch)).stdout, "stalled")
+	awaitLine(t, &follow(t, groupctl(watch+read)).stdout, "stalled")
 	retrying := harness.NewRecordLog()
 	harness.StartRunner(t, c, "retrying", topic, retrying, func(cfg *member.Config) { cfg.RetryDelays = []time.Duration{time.Second} })
 	wantBlocked("the exporter, watch and a member without its retry topic", 3)
 	for _, command := range withConfigs {
-		out, err := groupctl(command).CombinedOutput()
+		out, err := groupctl(command + read).CombinedOutput()
 		if err != nil || !strings.Contains(string(out), "ZooKeeper may be down") {
 			t.Errorf("%s: got %v, want success with a warning about ZooKeeper", command, err)
 		}

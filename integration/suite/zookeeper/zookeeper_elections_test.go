@@ -44,7 +44,7 @@ func predictWithZooKeeper(t *testing.T, c *cluster.Cluster, client *kgo.Client) 
 		{{1, 2, 3}, {1, 3, 2}, {2, 1, 3}, {2, 3, 1}, {3, 1, 2}, {3, 2, 1}},
 	}
 	admin := kadm.NewClient(client)
-	p := &zooKeeperPredictions{in: inspect.New(client)}
+	p := &zooKeeperPredictions{in: inspect.New(client, inspect.ReadTopicConfigs())}
 	for _, placed := range orders {
 		p.safe, p.lossy = append(p.safe, harness.NewPlacedTopic(t, c, placed)), append(p.lossy, harness.NewPlacedTopic(t, c, placed))
 	}
@@ -159,12 +159,12 @@ func (p *zooKeeperPredictions) electionsWithZooKeeper(t *testing.T, c *cluster.C
 	back := p.awaitPredicted(t, p.state, predict.Crash(killed), predict.Return(killed)).After
 
 	preview, err := actor.Preview(t.Context(), act.Preferred())
-	if err != nil || preview.Err() != nil || len(preview.Warnings) != 2 || preview.Warnings[0].Code != inspect.CodeUnsupported || len(preview.Data) < 12 {
-		t.Fatalf("got %v, %+v; want at least 12 elections and 2 warnings", err, preview)
+	if err != nil || preview.Err() != nil || len(preview.Warnings) != 3 || preview.Warnings[0].Code != inspect.CodeUnsupported || len(preview.Data) < 12 {
+		t.Fatalf("got %v, %+v; want at least 12 elections and 3 warnings", err, preview)
 	}
 	var shown []act.Election
-	if a := g.Run(t, 0, &shown, "elect", "preferred"); len(shown) != len(preview.Data) || len(a.Warnings) != 2 {
-		t.Errorf("groupctl shows %d elections, want %d and 2 warnings: %+v", len(shown), len(preview.Data), a)
+	if a := g.Run(t, 0, &shown, "elect", "preferred"); len(shown) != len(preview.Data) || len(a.Warnings) != 3 {
+		t.Errorf("groupctl shows %d elections, want %d and 3 warnings: %+v", len(shown), len(preview.Data), a)
 	}
 	held, err := actor.Elect(t.Context(), act.Preferred())
 	if err != nil || held.Err() != nil || len(held.Data) != len(preview.Data) {
@@ -259,7 +259,7 @@ func commandsWithZooKeeper(t *testing.T, c *cluster.Cluster) {
 		a := g.Run(t, 0, &history, "offsets", "dump", group)
 		return len(a.Warnings) == 0 && slices.ContainsFunc(history.Entries, func(e inspect.LogEntry) bool { return e.Kind == inspect.LogGeneration }), string(a.Data)
 	})
-	for _, command := range [][]string{{"group", "describe", group}, {"group", "explain", group}, {"group", "coordinator", group}, {"cluster", "brokers"}} {
+	for _, command := range [][]string{{"group", "describe", group}, {"group", "explain", group}, {"group", "coordinator", group, "--skip-topic-configs=false"}, {"cluster", "brokers"}} {
 		if a := g.Run(t, 0, nil, command...); len(a.Errors)+len(a.Warnings) > 0 {
 			t.Errorf("%q: got errors %v and warnings %v, want none", command, a.Errors, a.Warnings)
 		}
@@ -292,7 +292,10 @@ func commandsWithZooKeeper(t *testing.T, c *cluster.Cluster) {
 		Offline    []predict.OfflinePartition
 		Controller predict.Controller
 	}
-	a := g.Run(t, 5, &impact, "impact", "--brokers-down", "1")
+	if a := g.Run(t, 5, nil, "topic", "leaders", "--under-min-isr"); !strings.Contains(fmt.Sprint(a.Errors), "--skip-topic-configs=false") {
+		t.Errorf("got %+v, want an error that names the flag", a.Errors)
+	}
+	a := g.Run(t, 5, &impact, "impact", "--brokers-down", "1", "--clean", "--skip-topic-configs=false")
 	q := impact.Controller.Quorum
 	if len(a.Errors) != 1 || a.Errors[0].Code != inspect.CodeUnsupported || !strings.Contains(a.Errors[0].Message, "ZooKeeper") || len(a.Warnings) != 1 || a.Warnings[0].Code != inspect.CodeUnsupported ||
 		impact.Controller.From != nil || impact.Controller.Candidates != nil || q.Voters != nil || q.Majority != nil || q.Kept != nil || len(impact.Partitions) == 0 {

@@ -61,7 +61,7 @@ func TestZooKeeper(t *testing.T) {
 
 func viewsWithZooKeeper(t *testing.T, c *cluster.Cluster) {
 	topic := harness.NewPlacedTopic(t, c, [][]int32{{1, 2, 3}, {2, 3, 1}})
-	in := inspect.New(harness.NewClient(t, c))
+	in := inspect.New(harness.NewClient(t, c), inspect.ReadTopicConfigs())
 	controller, err := in.Controller(t.Context())
 	if err != nil || controller.Data.Node == nil || *controller.Data.Source != "Metadata" || controller.Err() != nil {
 		t.Errorf("got %v, %+v; want a controller from Metadata", err, controller)

@@ -39,6 +39,24 @@ func clientOf(t testing.TB, fake Fake, options ...kgo.Opt) *kgo.Client {
 // it is the highest advertised version.
 func ServeQuorum(t testing.TB, fake Fake, response *kmsg.DescribeQuorumResponse) {
 	t.Helper()
+	advertise(t, fake, kmsg.DescribeQuorum, cmp.Or(response.Version, response.MaxVersion()))
+	fake.ControlKey(response.Key(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		fake.KeepControl()
+		copied := *response
+		copied.Version = req.GetVersion()
+		return &copied, nil, true
+	})
+}
+
+// ShowZooKeeper makes a fake cluster with [WithoutKRaft] show that it uses ZooKeeper. Otherwise it shows neither mode.
+func ShowZooKeeper(t testing.TB, fake Fake) {
+	t.Helper()
+	advertise(t, fake, kmsg.LeaderAndISR, 0)
+}
+
+// advertise adds a request to the fake cluster's ApiVersions response.
+func advertise(t testing.TB, fake Fake, key kmsg.Key, maxVersion int16) {
+	t.Helper()
 	client := clientOf(t, fake)
 	defer client.Close()
 	request := kmsg.NewPtrApiVersionsRequest()
@@ -47,19 +65,10 @@ func ServeQuorum(t testing.TB, fake Fake, response *kmsg.DescribeQuorumResponse)
 	if err != nil {
 		t.Fatal(err)
 	}
-	quorum := kmsg.NewApiVersionsResponseApiKey()
-	quorum.ApiKey = response.Key()
-	quorum.MaxVersion = cmp.Or(response.Version, response.MaxVersion())
-	versions.ApiKeys = append(versions.ApiKeys, quorum)
+	versions.ApiKeys = append(versions.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key.Int16(), MaxVersion: maxVersion})
 	fake.ControlKey(request.Key(), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
 		copied := *versions
-		copied.Version = req.GetVersion()
-		return &copied, nil, true
-	})
-	fake.ControlKey(response.Key(), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		fake.KeepControl()
-		copied := *response
 		copied.Version = req.GetVersion()
 		return &copied, nil, true
 	})

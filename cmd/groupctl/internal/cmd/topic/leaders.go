@@ -3,12 +3,14 @@ package topic
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/output"
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
@@ -53,8 +55,9 @@ Brokers serve this data from a cache, so the command also checks that each leade
 that the cluster has a controller. If a check fails, the data may be stale. The command then
 prints a warning. With a filter flag, it reports an error instead and exits with 5.
 
-Needs DESCRIBE on each topic, and DESCRIBE_CONFIGS on it for min.insync.replicas. Without
-DESCRIBE on the cluster, the controller and reassignments are not checked.`,
+Needs DESCRIBE on each topic, and DESCRIBE_CONFIGS on it for min.insync.replicas. With
+ZooKeeper, that setting is read only with --skip-topic-configs=false. The checks of the
+controller and of reassignments need DESCRIBE on the cluster.`,
 		Example: `  groupctl -b localhost:9092 topic leaders
   groupctl -b localhost:9092 topic leaders orders __consumer_offsets
   groupctl -b localhost:9092 topic leaders --offline --under-min-isr`,
@@ -104,7 +107,8 @@ func (f leaderFilter) apply(answer *inspect.Answer[[]inspect.Partition]) {
 	if f == (leaderFilter{}) {
 		// A plain listing is complete even if it may be stale.
 		answer.Errors = slices.DeleteFunc(answer.Errors, func(p inspect.Problem) bool {
-			stale := p.Code == inspect.CodeNotResponding || p.Code == inspect.CodeNoController
+			isControllerUnseen := errors.Is(p.Cause, kerr.ClusterAuthorizationFailed)
+			stale := p.Code == inspect.CodeNotResponding || p.Code == inspect.CodeNoController || isControllerUnseen
 			if stale {
 				answer.Warnings = append(answer.Warnings, p)
 			}
@@ -122,7 +126,8 @@ func (f leaderFilter) apply(answer *inspect.Answer[[]inspect.Partition]) {
 	if unknown > 0 {
 		answer.Errors = append(answer.Errors, inspect.Problem{
 			Code: codeMinISRUnknown, Target: "cluster",
-			Message: fmt.Sprintf("%d partitions are omitted because their min.insync.replicas is unknown; see the warnings, or pass --skip-topic-configs=false if that flag is set and ZooKeeper is not down", unknown),
+			Message: fmt.Sprintf("%d partitions are omitted because their min.insync.replicas is unknown; see any warnings. "+
+				"With ZooKeeper, topic configs are read only with --skip-topic-configs=false, which can block the brokers if ZooKeeper is down; --under-replicated needs none", unknown),
 		})
 	}
 }
