@@ -90,7 +90,8 @@ type Coordinator struct {
 //
 // A group whose partition has no leader ([CodeNoLeader]) or too few in-sync replicas
 // ([CodeUnderMinISR]) can neither commit nor rebalance, and is reported in Errors. The ISR check
-// requires DESCRIBE_CONFIGS on the topic.
+// requires DESCRIBE_CONFIGS on the topic, and with ZooKeeper also [ReadTopicConfigs]. Otherwise
+// UnderMinISR is nil, with a warning.
 //
 // Brokers serve cached metadata. While there is no controller (see [Inspector.Controller]), a dead
 // broker is still returned as the coordinator; [CheckLiveness] detects that.
@@ -170,7 +171,7 @@ func (f *coordinatorFacts) report(answer *Answer[[]Coordinator]) {
 		answer.missing(unavailable(kind, row)...)
 		answer.warn(mismatch(kind, row, f.disputed[row.Name])...)
 	}
-	answer.warn(f.zooKeeperOutage...)
+	answer.warn(f.noMinISR...)
 	answer.missing(f.unresponsive...)
 }
 

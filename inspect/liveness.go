@@ -20,7 +20,7 @@ import (
 // each broker that is listed as up. [Inspector.Coordinators] and the other coordinator lookups
 // contact each coordinator. A broker that does not respond is reported in Errors with
 // [CodeNotResponding]. Partitions and Brokers also report a missing controller, with
-// [CodeNoController]. That check requires DESCRIBE on the cluster, and is skipped without it.
+// [CodeNoController]. Without DESCRIBE on the cluster, they report [CodeNotAuthorized] instead.
 // Partitions warns with [CodeNoLeader] if __consumer_offsets has offline partitions, whichever
 // topics are named.
 //

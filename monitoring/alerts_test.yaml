@@ -418,6 +418,26 @@ tests:
         eval_time: 90m
         exp_samples: [{labels: '{alertname="GroupsNotSeen"}', value: 1}]
 
+  - name: an ACL or the series limit hides part of the cluster
+    interval: 1m
+    input_series:
+      - series: groupkit_look_timestamp_seconds{job="pods",instance="a"}
+        values: 0+60x30
+      - series: groupkit_look_problems{job="pods",instance="denied",part="age",reason="NOT_AUTHORIZED"}
+        values: 1x30
+      - series: groupkit_left_out{job="pods",instance="full",what="groups"}
+        values: 3x30
+      - series: groupkit_left_out{job="pods",instance="a",what="groups"}
+        values: 0x30
+      - series: groupkit_left_out{job="pods",instance="a",what="excluded"}
+        values: 3x30
+    promql_expr_test:
+      - expr: count by (alertname, instance) (count_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="GroupsNotSeen",instance="denied"}', value: 1}
+          - {labels: '{alertname="GroupsNotSeen",instance="full"}', value: 1}
+
   - name: the exporter is gone
     interval: 1m
     input_series:

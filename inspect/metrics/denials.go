@@ -12,12 +12,13 @@ import (
 	"github.com/groupkit/groupkit/inspect/problem"
 )
 
-// partAge is the part under which groupkit_look_problems counts the topics where READ is denied.
+// partAge is the part under which groupkit_look_problems counts the topics where READ or
+// DESCRIBE_CONFIGS is denied.
 const partAge = "age"
 
-// applyDenials updates the topics whose records have no age because READ is denied, and returns the
-// new ones. Polls fetch only from partitions with lag, so a topic stays denied until a poll reads one
-// of its records, or no exported group consumes it. The caller holds e.mu.
+// applyDenials updates the topics whose age or retention is denied, and returns the new ones. Polls
+// read them only for partitions with lag, so a topic stays denied until a poll reads one of its
+// records without a denial, or no exported group consumes it. The caller holds e.mu.
 func (e *Exporter) applyDenials(answer inspect.Answer[[]inspect.Group]) (fresh []string) {
 	denied := map[string]bool{}
 	for _, p := range answer.Warnings {
@@ -82,6 +83,7 @@ func (e *Exporter) logDenials(topics []string) {
 	if len(topics) == 0 {
 		return
 	}
-	message := fmt.Sprintf("cannot read the age of records in %s, so GroupLate and RecordsLostSoon cannot fire for them; grant READ on the topics, or pass --no-age", problem.FewOf(topics))
+	message := fmt.Sprintf("cannot read the age or the retention of records in %s, so GroupLate or RecordsLostSoon cannot fire for them; "+
+		"grant READ and DESCRIBE_CONFIGS on the topics, or pass --no-age or --skip-topic-configs", problem.FewOf(topics))
 	e.options.Logger.Warn(message, "part", partAge, "reason", inspect.CodeNotAuthorized)
 }

@@ -105,3 +105,21 @@ func TestDeniedReadIsNoProblemIfNoAgeIsExported(t *testing.T) {
 		})
 	}
 }
+
+func TestDeniedRetentionIsAProblemUntilItIsGranted(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newFake(t)
+		produce(t, fake, 5)
+		commit(t, fake, "billing", 2)
+		denial := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.DescribeConfigs}, Resource: "orders", Err: kerr.TopicAuthorizationFailed, Count: -1})
+		exporter := start(t, fake.NewClient(t), metrics.Options{})
+		await(t, exporter, deniedAges, 1)
+
+		denial.Remove()
+		time.Sleep(time.Minute)
+		all := scrape(t, exporter)
+		if all[deniedAges] != 0 || all[`groupkit_group_lost_in_seconds{group="billing"}`] == 0 {
+			t.Errorf("want a time until loss and no problem once DESCRIBE_CONFIGS is granted, got:\n%s", exporter.Text())
+		}
+	})
+}

@@ -12,11 +12,13 @@
 // # ACLs
 //
 // The client needs DESCRIBE on the groups and their topics. Some metrics need more:
-//   - Record ages: READ on the topics. The exporter does not estimate them. It reports a denial in
-//     groupkit_look_problems, unless [Options.NoAge] is set.
-//   - Generations and the causes of rebalances: READ on __consumer_offsets.
+//   - Record ages: READ on the topics. The exporter does not estimate them.
 //   - The time until retention deletes records: READ and DESCRIBE_CONFIGS on the topics.
+//   - Generations and the causes of rebalances: READ on __consumer_offsets.
 //   - The name of an open transaction: READ on the topic, and DESCRIBE on the transactional ID.
+//
+// If the age or the retention is denied, groupkit_look_problems reports that, unless [Options.NoAge] is set.
+// The exporter reads topic configs also from ZooKeeper, as with [inspect.ReadTopicConfigs].
 //
 // # Failures
 //

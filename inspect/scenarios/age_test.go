@@ -192,7 +192,7 @@ func TestLostInIsWhenRetentionMayDeleteTheRecord(t *testing.T) {
 		"never":         {map[string]string{"retention.ms": "-1"}, -1},
 		"compacted":     {map[string]string{"retention.ms": "3600000", "cleanup.policy": "compact"}, -1},
 		"compacted too": {map[string]string{"retention.ms": "3600000", "cleanup.policy": "compact,delete"}, 50 * time.Minute},
-		"size limit":    {map[string]string{"retention.ms": "3600000", "retention.bytes": "1000000"}, -1},
+		"size limit":    {map[string]string{"retention.ms": "3600000", "retention.bytes": "1000000"}, 50 * time.Minute},
 		"overflow":      {map[string]string{"retention.ms": "9223372036854775807"}, 290 * 365 * 24 * time.Hour},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -28,10 +28,9 @@ topics:
   SKEW       LEADS relative to the average of the live brokers; +50% is 1.5 times that
 
 UP says whether the controller considers the broker alive. The exit code is 5 if a broker that
-is shown as up does not respond, or if the cluster has no controller.
+is shown as up does not respond, or if the cluster is not seen to have a controller.
 
-Needs DESCRIBE on each topic; unauthorized topics are not counted. Without DESCRIBE on the
-cluster, the controller is not checked.`,
+Needs DESCRIBE on the cluster, and on each topic; unauthorized topics are not counted.`,
 		Example: `  groupctl -b localhost:9092 cluster brokers
   groupctl -b localhost:9092 -o json cluster brokers | jq '.data[] | select(.up | not).id'`,
 		Annotations: map[string]string{output.SchemaAnnotation: "cluster-brokers"},

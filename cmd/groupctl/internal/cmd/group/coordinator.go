@@ -43,7 +43,8 @@ Needs DESCRIBE on each group, which a consumer's READ implies. Without DESCRIBE 
 __consumer_offsets, only HASH and COORDINATOR are shown, with a warning. --transactional-id
 needs DESCRIBE on the internal topic and on each id. --share needs DESCRIBE on the internal
 topic and CLUSTER_ACTION on the cluster. Without DESCRIBE_CONFIGS on the topic,
-min.insync.replicas is not checked.`,
+min.insync.replicas is not checked, with a warning. With ZooKeeper, it is checked only with
+--skip-topic-configs=false.`,
 		Example: `  groupctl -b localhost:9092 group coordinator orders billing
   groupctl -b localhost:9092 group coordinator --transactional-id payments-writer-1
   groupctl -b localhost:9092 group coordinator --share jobs:orders:0
