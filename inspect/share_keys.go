@@ -22,8 +22,8 @@ func ShareKey(group string, topicID [16]byte, partition int32) string {
 	return fmt.Sprintf("%s:%s:%d", group, base64.RawURLEncoding.EncodeToString(topicID[:]), partition)
 }
 
-// shareKey is a parsed argument of ShareCoordinators. Kafka has no coordinator for a group name
-// that is blank or contains the separator ":" (SharePartitionKey.getInstance).
+// shareKey is a parsed argument of ShareCoordinators. Kafka has no coordinator for a blank group
+// name (SharePartitionKey.getInstance). The name may contain the separator ":", but a topic may not.
 type shareKey struct {
 	given     string
 	group     string
@@ -40,18 +40,22 @@ func parseShareKey(text string) (shareKey, *Problem) {
 	key := shareKey{given: text}
 	bad := &Problem{
 		Code: CodeInvalidName, Target: text,
-		Message: fmt.Sprintf("invalid share key %q: use GROUP:TOPIC:PARTITION, with a topic name or ID, and a group that is not blank and contains no colon", text),
+		Message: fmt.Sprintf("invalid share key %q: use GROUP:TOPIC:PARTITION, with a topic name or ID, and a group that is not blank", text),
 	}
 	parts := strings.Split(text, ":")
-	if len(parts) != 3 || strings.Trim(parts[0], blanks) == "" || parts[1] == "" {
+	if len(parts) < 3 {
 		return key, bad
 	}
-	partition, err := strconv.ParseInt(parts[2], 10, 32)
+	last := len(parts) - 1
+	key.group = strings.Join(parts[:last-1], ":")
+	key.topic = parts[last-1]
+	if strings.Trim(key.group, blanks) == "" || key.topic == "" {
+		return key, bad
+	}
+	partition, err := strconv.ParseInt(parts[last], 10, 32)
 	if err != nil || partition < 0 {
 		return key, bad
 	}
-	key.group = parts[0]
-	key.topic = parts[1]
 	key.partition = int32(partition)
 	if id, err := base64.RawURLEncoding.Strict().DecodeString(key.topic); err == nil && len(id) == 16 {
 		key.topicID = (*[16]byte)(id)

@@ -2,6 +2,13 @@ package inspect
 
 import "testing"
 
+func TestShareKeyOfAGroupWithColons(t *testing.T) {
+	key, problem := parseShareKey("team:eu:workers:orders:7")
+	if problem != nil || key.group != "team:eu:workers" || key.topic != "orders" || key.partition != 7 {
+		t.Errorf("got %+v and %v, want partition 7 of orders, for the group team:eu:workers", key, problem)
+	}
+}
+
 // A key with a topic ID is hashed as it was given, except for the spelling of its partition.
 func FuzzShareKey(f *testing.F) {
 	f.Add("workers:4L6g3nShT-eMCtK--X86sw:1")

@@ -336,7 +336,7 @@ func TestCoordinatorsOfShareGroups(t *testing.T) {
 		if !slices.Equal(codes(answer.Errors), []inspect.Code{inspect.CodeTopicNotFound}) || answer.Errors[0].Target != "g:missing:0" {
 			t.Errorf("got errors %v, want TOPIC_NOT_FOUND for g:missing:0", answer.Errors)
 		}
-		for _, bad := range []string{"", "orders", "orders:0", "g:orders:x", "g:orders:-1", ":orders:0", "g::0", "g:orders:99999999999", "g:h:orders:1", " \t:orders:0", "g:" + strings.Repeat("x", 40_000) + ":0"} {
+		for _, bad := range []string{"", "orders", "orders:0", "g:orders:x", "g:orders:-1", ":orders:0", "g::0", "g:orders:99999999999", " \t:orders:0", "g:" + strings.Repeat("x", 40_000) + ":0"} {
 			_, err := in.ShareCoordinators(testContext(t), bad)
 			if p, ok := errors.AsType[inspect.Problem](err); !ok || p.Code != inspect.CodeInvalidName {
 				t.Errorf("%q: got error %v, want %s", bad, err, inspect.CodeInvalidName)
