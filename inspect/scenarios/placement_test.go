@@ -19,13 +19,14 @@ import (
 
 // hashing describes brokers that place names as Kafka does.
 type hashing struct {
-	topic      string
-	partitions int32
-	moduli     []int32 // by broker
-	configured int32   // 0 if DescribeConfigs of brokers is denied
-	denyProbes bool
-	restarted  bool // since the last partition was created
-	zooKeeper  bool
+	topic         string
+	partitions    int32
+	moduli        []int32 // by broker
+	configured    int32   // 0 if DescribeConfigs of brokers is denied
+	denyProbes    bool
+	restarted     bool  // since the last partition was created
+	restartedWith int32 // the partition count at an earlier restart of a single broker
+	zooKeeper     bool
 }
 
 func (h hashing) leader(partition int32) int32 {
@@ -36,7 +37,7 @@ func (h hashing) start(t *testing.T) *kafkatest.Cluster {
 	t.Helper()
 	fake := newFake(t, kfake.NumBrokers(len(h.moduli)), kfake.SeedTopics(h.partitions, h.topic), kfake.SeedTopics(1, "orders"))
 	for p := range h.partitions {
-		if len(h.moduli) == 1 && !h.restarted {
+		if len(h.moduli) == 1 && !h.restarted && p >= h.restartedWith {
 			break // a move would bump the leader epoch
 		}
 		if err := fake.MoveTopicPartition(h.topic, p, h.leader(p)); err != nil {
@@ -101,6 +102,7 @@ func TestCoordinatorsFollowTheModulusOfTheBrokers(t *testing.T) {
 		"one broker, resized":                 {hashing{partitions: 61, moduli: []int32{50}, configured: 50}, 50},
 		"one broker, resized, probes denied":  {hashing{partitions: 61, moduli: []int32{50}, configured: 50, denyProbes: true}, 50},
 		"one broker, resized and restarted":   {hashing{partitions: 61, moduli: []int32{61}, configured: 50, restarted: true}, 61},
+		"one broker, resized twice":           {hashing{partitions: 12, moduli: []int32{9}, configured: 7, restartedWith: 9}, 9},
 		"one broker, restart keeps the epoch": {hashing{partitions: 61, moduli: []int32{61}, configured: 50, zooKeeper: true}, 61},
 		"one broker, configuration is denied": {hashing{partitions: 61, moduli: []int32{61}}, 61},
 	} {

@@ -213,7 +213,13 @@ func (t *StateTopic) inferModulus(count int32, named map[string]int32, configure
 		// One broker leads all partitions, the leaders repeat, or an ACL is missing. A partition
 		// in its first leader epoch was created after its leader started, except in ZooKeeper mode,
 		// where a single broker restarts together with the controller and keeps its epochs.
-		if last, ok := t.Partitions[count-1]; originalMatches && ok && last.LeaderEpoch == 0 && !config.zooKeeper {
+		firstNew := t.firstInInitialEpoch(count)
+		switch {
+		case firstNew == count, original == 0, config.zooKeeper:
+			return count
+		case firstNew > 0 && len(t.Brokers) == 1: // the earlier partitions existed at its last restart
+			return firstNew
+		case originalMatches:
 			return original
 		}
 		return count
@@ -228,6 +234,16 @@ func (t *StateTopic) inferModulus(count int32, named map[string]int32, configure
 		return matching[0]
 	}
 	return unknownModulus
+}
+
+// firstInInitialEpoch returns the partition from which on all are in leader epoch 0, or count if the last is not.
+func (t *StateTopic) firstInInitialEpoch(count int32) int32 {
+	for first := count; first > 0; first-- {
+		if p, ok := t.Partitions[first-1]; !ok || p.LeaderEpoch != 0 {
+			return first
+		}
+	}
+	return 0
 }
 
 // matchingModuli returns the moduli up to count that explain the results, if there are any.
