@@ -126,8 +126,8 @@ func TestFaultInOneRequestType(t *testing.T) {
 						problems = got.warns
 					}
 					limit := 1
-					if test.view == "DescribeGroups" {
-						limit = 2 // a request queued on the same connection fails too
+					if test.view == "DescribeGroups" || test.view == "Coordinators" {
+						limit = 2 // a request queued on the same connection fails too, or has no time left
 					}
 					if len(problems) == 0 || len(got.errors)+len(got.warns) > limit || !slices.Contains([]inspect.Code{inspect.CodeTimeout, inspect.CodeUnreachable, inspect.CodeRequestFailed}, problems[0].Code) {
 						t.Errorf("got errors %+v, warnings %+v; want 1 to %d timeouts or request failures", got.errors, got.warns, limit)

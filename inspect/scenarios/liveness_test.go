@@ -34,7 +34,7 @@ func TestCheckLivenessReportsStaleMetadata(t *testing.T) {
 	}{
 		"healthy":                    {quorum: quorumResponse(nil)},
 		"DescribeQuorum unsupported": {},
-		"DescribeQuorum denied":      {quorum: denied(kerr.ClusterAuthorizationFailed)},
+		"DescribeQuorum denied":      {quorum: denied(kerr.ClusterAuthorizationFailed), want: []inspect.Code{inspect.CodeNotAuthorized}},
 		"quorum without a leader":    {quorum: quorumResponse(func(_ *response, p *partition) { p.LeaderID = -1 }), want: noController},
 		"controller times out":       {quorum: denied(kerr.RequestTimedOut), want: noController},
 		"leader killed":              {quorum: quorumResponse(nil), fault: func(c *kafkatest.Cluster) { c.Refuse(2) }, want: silent},

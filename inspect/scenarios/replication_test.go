@@ -91,8 +91,8 @@ func TestCoordinatorsReportAPartitionUnderMinISR(t *testing.T) {
 
 		fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.DescribeConfigs}, Err: kerr.TopicAuthorizationFailed, Count: -1})
 		answer, err = in.Coordinators(testContext(t), "orders")
-		if err != nil || len(answer.Errors)+len(answer.Warnings) > 0 || answer.Data[0].UnderMinISR != nil {
-			t.Errorf("without the ACL: %+v, %v; want no problem and no UnderMinISR", answer, err)
+		if err != nil || len(answer.Errors) > 0 || !slices.Equal(codes(answer.Warnings), []inspect.Code{inspect.CodeNotAuthorized}) || answer.Data[0].UnderMinISR != nil {
+			t.Errorf("without the ACL: %+v, %v; want a warning and no UnderMinISR", answer, err)
 		}
 	})
 }

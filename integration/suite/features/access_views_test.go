@@ -232,6 +232,9 @@ var withoutRight = map[string]map[string]struct{ holds, acl string }{
 	"configs": {
 		"partitions":     {"2 partitions, 2 led, 0 with min ISR", "DESCRIBE_CONFIGS"},
 		"all partitions": {"2 partitions, 2 led, 0 with min ISR", "DESCRIBE_CONFIGS"},
+		"coordinators":   {completeCoordinator, "DESCRIBE_CONFIGS"},
+		"transactions":   {completeCoordinator, "DESCRIBE_CONFIGS"},
+		"shares":         {completeCoordinator, "DESCRIBE_CONFIGS"},
 		"impact":         {completeImpact, "DESCRIBE_CONFIGS"},
 		"elections":      {"partitions: 2", "DESCRIBE_CONFIGS"},
 	},
