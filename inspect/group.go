@@ -102,6 +102,7 @@ type Member struct {
 	//   - Classic: the partitions that the member reported when it last joined, before it received
 	//     Assigned. It is empty with an eager assignor, and nil if the member did not report any.
 	//   - Consumer or streams: Assigned, plus the partitions that the member still has to revoke.
+	//     In a consumer group on Kafka 4.4 or later, Assigned includes those too.
 	//   - Share: always nil, because members share partitions.
 	Owned []TopicPartitions `json:"owned"`
 	// Target is the member's target assignment in a consumer or streams group. Nil for the other

@@ -1,5 +1,7 @@
 package inspect
 
+import "slices"
+
 // Exceeds reports whether the group's lag is greater than the given number of records, or returns
 // nil if that cannot be determined. The receiver may be nil.
 //
@@ -12,9 +14,12 @@ package inspect
 //   - A partition without a committed offset. Depending on auto.offset.reset, its lag is anything
 //     up to the size of its log.
 //
-// Only [GroupLag.Partitions] count, so the result is false if there are none. That does not mean
-// that the group has caught up: a new classic group has no partitions until its first rebalance
-// ends. Check their number too, and see [GroupDetails.WholeTopics].
+// That includes the partitions that [GroupLag.Partitions] omits. To ignore them, for a group that
+// skips partitions on purpose, call Exceeds on a new GroupLag with the same Records and Partitions.
+//
+// The result is false if no partition is known. That does not mean that the group has caught up: a
+// new classic group has no partitions until its first rebalance ends. Check their number too, and
+// see [GroupDetails.WholeTopics].
 func (l *GroupLag) Exceeds(records int64) *bool {
 	if l == nil {
 		return nil
@@ -23,7 +28,7 @@ func (l *GroupLag) Exceeds(records int64) *bool {
 		return new(true)
 	}
 	upperBound := l.Records
-	for _, p := range l.Partitions {
+	for _, p := range slices.Concat(l.Partitions, l.unlisted) {
 		switch {
 		case p.isBeyondEnd():
 			return nil

@@ -56,17 +56,17 @@ func TestLimitsOnGeneratedGroups(t *testing.T) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
 			fake := serveGroup(t, g)
 			for _, check := range checks {
-				plain := fake.run(t, check.args()...)
-				strict := fake.run(t, check.args("--strict")...)
+				lenient := fake.run(t, check.args("--strict=false")...)
+				strict := fake.run(t, check.args()...)
 
 				if g.mustFailStrictly(check) {
 					strict.check(strict.code != exit.OK, "a failure, because the true lag or age exceeds the limit")
-					if plain.code == exit.OK {
+					if lenient.code == exit.OK {
 						caught++
 					}
 				}
 				if g.isVisiblyCaughtUp() {
-					plain.wantCode(exit.OK)
+					lenient.wantCode(exit.OK)
 					strict.wantCode(exit.OK)
 					caughtUp++
 				}
@@ -75,11 +75,11 @@ func TestLimitsOnGeneratedGroups(t *testing.T) {
 					want = exit.Partial
 					corrected++
 				}
-				plain.wantCode(want)
-				if plain.code == exit.OK {
-					strict.check(strict.code == exit.OK || strict.code == exit.Partial, "0 or 5, because the check passes without --strict")
+				lenient.wantCode(want)
+				if lenient.code == exit.OK {
+					strict.check(strict.code == exit.OK || strict.code == exit.Partial, "0 or 5, because the check passes with --strict=false")
 				} else {
-					strict.wantCode(plain.code)
+					strict.wantCode(lenient.code)
 				}
 			}
 			checkListOfTopic(t, fake, g, checks[0].lag)
@@ -88,7 +88,7 @@ func TestLimitsOnGeneratedGroups(t *testing.T) {
 			t.Logf("the group: %+v", *g)
 		}
 	}
-	randomtest.Showed(t, "an excess that only --strict catches", caught, 10)
+	randomtest.Showed(t, "an excess that only a strict check catches", caught, 10)
 	randomtest.Showed(t, "a group that has caught up", caughtUp, 10)
 	randomtest.Showed(t, "a group without known partitions", corrected, 5)
 }
@@ -104,7 +104,7 @@ func checkListOfTopic(t *testing.T, fake cluster, g *drawnGroup, limit *int64) {
 	isEmptyWithoutCommit := !g.hasMembers() && !topic.hasCommit()
 	looksUnrelated := isEmptyWithoutCommit || g.looksUnsubscribed(topic)
 	if !looksUnrelated && ofTopic.mustFailStrictly(check) {
-		result := fake.run(t, check.args("--strict", "--topic", topic.Name)...)
+		result := fake.run(t, check.args("--topic", topic.Name)...)
 		result.check(result.code != exit.OK, "a failure, because the true lag exceeds the limit")
 	}
 }
@@ -116,6 +116,9 @@ func (g *drawnGroup) mustFailStrictly(check lagCheck) bool {
 		return false
 	}
 	showsOnlyCommits := !g.hasMembers() && slices.ContainsFunc(g.Topics, drawnTopic.showsCommit)
+	if check.isList && g.isListed() && !g.Denied && !g.hasMembers() && !showsOnlyCommits {
+		return false // it looks like the leftover of a console consumer
+	}
 	var lag int64
 	var age time.Duration
 	for _, topic := range g.Topics {

@@ -123,8 +123,8 @@ func TestLagEdgeCases(t *testing.T) {
 		if !slices.Equal(orders, want) {
 			t.Errorf("got\n%s\nwant\n%s", strings.Join(rows(lag), "\n"), strings.Join(want, "\n"))
 		}
-		if lag.Records != 13 || lag.StableRecords != 10 || lag.Lost != 4 || lag.Uncommitted != 0 {
-			t.Errorf("got lag %+v, want 13 records, 10 stable, 4 lost and 0 uncommitted", lag)
+		if lag.Records != 13 || lag.StableRecords != 10 || lag.Lost != 4 || lag.Uncommitted != 2 {
+			t.Errorf("got lag %+v, want 13 records, 10 stable, 4 lost and 2 uncommitted", lag)
 		}
 		if got := codes(answer.Warnings); !slices.Equal(got, []inspect.Code{inspect.CodeCommittedBeforeStart, inspect.CodeCommittedBeyondEnd}) {
 			t.Errorf("got warnings %v, want one for an offset before the log start and one for an offset past the end", answer.Warnings)
@@ -343,6 +343,28 @@ func TestTheLagOfAGroupWhoseTopicsAreHiddenIsNotZero(t *testing.T) {
 		}
 		if len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeNotAuthorized || !strings.Contains(answer.Errors[0].Message, `DESCRIBE on all topics of the group "workers"`) {
 			t.Errorf("got errors %+v, want one that names the ACL on the group's topics", answer.Errors)
+		}
+	})
+}
+
+func TestLagCountsThePartitionsThatItDoesNotList(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newFake(t, kfake.SeedTopics(3, "orders"), kfake.SeedTopics(50, offsetsTopic))
+		fill(t, fake, "orders", 1, 10)
+		commit(t, fake, "stopped", "orders", 0)
+		answer, err := inspect.New(newClient(t, fake)).DescribeGroups(testContext(t), inspect.GroupDetails{Lag: true, Age: true}, "stopped")
+		if err != nil || answer.Err() != nil {
+			t.Fatal(err, answer.Err())
+		}
+		lag := answer.Data[0].Lag
+		if len(lag.Partitions) != 1 || lag.Age == nil || lag.Records != 0 || lag.Uncommitted != 2 {
+			t.Errorf("got %+v, want one listed partition with an age, no lag, and 2 uncommitted partitions", lag)
+		}
+		if lag.Exceeds(9) != nil || lag.Older(time.Hour) != nil {
+			t.Error("got a result for a limit that 10 uncommitted records can exceed, want none")
+		}
+		if got := lag.Exceeds(10); got == nil || *got {
+			t.Errorf("got %v for a limit that they cannot exceed, want false", got)
 		}
 	})
 }

@@ -70,10 +70,10 @@ func TestLagGateOpensOnlyForAGroupThatHasCaughtUp(t *testing.T) {
 	topic, group := harness.NewTopic(t, c, 2), harness.UniqueName(t, "group")
 	admin := kadm.NewClient(harness.NewClient(t, c))
 	harness.Produce(t, c, topic, 20) // 10 per partition
-	wantCodes := func(plain, strict int) {
+	wantCodes := func(lenient, strict int) {
 		t.Helper()
-		ctl.Run(t, plain, nil, "group", "describe", group, "--max-lag", "5")
-		ctl.Run(t, strict, nil, "group", "describe", group, "--max-lag", "5", "--strict")
+		ctl.Run(t, lenient, nil, "group", "describe", group, "--max-lag", "5", "--strict=false")
+		ctl.Run(t, strict, nil, "group", "describe", group, "--max-lag", "5")
 	}
 	commit := func(partition int32, offset int64) {
 		t.Helper()
