@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
+	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/problem"
 )
 
@@ -19,6 +20,14 @@ func electionErrors(f *electionFacts, omitted electionOmissions) []Problem {
 			p.Message += "; predictions assume that the controller quorum keeps its majority"
 		}
 		all = append(all, p)
+	}
+	for _, id := range wire.SortedKeys(f.followers) {
+		if f.followers[id] == voterUnconfirmed && !isBrokerDown(f.brokers, id) {
+			all = append(all, Problem{
+				Code: CodeTimeout, Target: fmt.Sprintf("node %d", id),
+				Message: fmt.Sprintf("cannot confirm in time that the quorum's voter %d is up; predictions assume that it is", id),
+			})
+		}
 	}
 	for _, p := range f.groups.Problems {
 		if p.Code == CodeUnreachable || p.Code == CodeTimeout {
@@ -42,7 +51,6 @@ func electionErrors(f *electionFacts, omitted electionOmissions) []Problem {
 // electionWarnings describes the assumptions that predictions make.
 func electionWarnings(f *electionFacts, omitted electionOmissions) []Problem {
 	all := slices.Clone(f.table.warnings)
-	all = append(all, f.configs.Problems("so predictions assume min.insync.replicas=1 and no unclean elections there")...)
 	if f.fencedErr != nil {
 		all = append(all, problem.From(f.fencedErr, problem.Cluster, "list the fenced brokers with DescribeCluster", "DESCRIBE on the cluster"))
 	}

@@ -17,10 +17,10 @@ const maxReplicas = 1000
 // several predictions. It returns an error if the partitions cannot be read.
 //
 // It requires DESCRIBE on the cluster (for the quorum), on each topic and on each group, and
-// DESCRIBE_CONFIGS on each topic. Without DESCRIBE_CONFIGS, predictions assume
-// min.insync.replicas=1 and no unclean elections, with a warning. Brokers silently omit
-// unauthorized topics and groups. If the quorum cannot be read, predictions assume that it keeps
-// its majority. With [SkipTopicConfigs], MinISR and Unclean are unset, with a warning.
+// DESCRIBE_CONFIGS on each topic. If a topic's configs are denied or not read (see [SkipTopicConfigs]
+// and [ReadTopicConfigs]), its MinISR and Unclean are unset, with a warning. Brokers silently omit
+// unauthorized topics and groups. If the quorum cannot be read, Errors says so, and predictions
+// assume that it keeps its majority.
 //
 // Reassignments in progress cause the warning [CodeReassigning], because predictions do not model
 // their completion. Offline partitions of __consumer_offsets cause the warning [CodeNoLeader],
@@ -35,31 +35,39 @@ const maxReplicas = 1000
 //   - During a migration from ZooKeeper, the metadata can list fenced brokers. A broker is then
 //     assumed to be down if it does not respond and has left every ISR.
 //   - A broker that is down is assumed to have crashed rather than shut down cleanly.
-//   - A quorum voter is assumed to be down if it has not fetched for 10 s. If the voter is also a
-//     broker and that broker is fenced, the voter must fetch within 2 s to count as up.
+//   - A quorum voter is up if it is seen to fetch twice, which takes about a second. It is down if
+//     it has not fetched for 2 s.
 //   - The controller is assumed to have the same configuration as the responding broker.
 //
 // KRaft before Kafka 3.9 ignores unclean.leader.election.enable. On such a cluster, ElectionState
 // reports unclean elections as disabled, and warns with [CodeUnsupported].
 func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster], error) {
+	answer, facts, err := in.electionState(ctx)
+	if err == nil {
+		answer.warn(in.configProblems(facts, "their predictions are uncertain")...)
+	}
+	return answer, err
+}
+
+// electionState leaves the problems with topic configs to the caller.
+func (in *Inspector) electionState(ctx context.Context) (Answer[predict.Cluster], *electionFacts, error) {
 	answer := newAnswer[predict.Cluster]()
 	metadata, err := in.cluster.Metadata(ctx, []string{rpc.OffsetsTopicName})
 	if err != nil {
-		return answer.fail(problem.UnreachableCluster(in.client, err))
+		answer, err = answer.fail(problem.UnreachableCluster(in.client, err))
+		return answer, nil, err
 	}
 	answer.ClusterID = metadata.ClusterID
 	facts, err := in.gatherElection(ctx, metadata)
 	if err != nil {
-		return answer.fail(problem.From(err, problem.Cluster, "read the partitions", "DESCRIBE on the topics"))
+		answer, err = answer.fail(problem.From(err, problem.Cluster, "read the partitions", "DESCRIBE on the topics"))
+		return answer, nil, err
 	}
 	cluster, omitted := decideElectionState(facts)
 	answer.Data = cluster
 	answer.missing(electionErrors(facts, omitted)...)
 	answer.warn(electionWarnings(facts, omitted)...)
-	if in.cluster.SkipsTopicConfigs() {
-		answer.warn(unknownConfigsProblem(rpc.MinISRName + " and " + uncleanName + " are unknown"))
-	}
-	return answer, nil
+	return answer, facts, nil
 }
 
 // electionOmissions lists the partitions and groups that were read, but cannot be predicted.
@@ -88,7 +96,7 @@ func decideElectionState(f *electionFacts) (predict.Cluster, electionOmissions) 
 	}
 	if f.quorum != nil {
 		c.Controller = wire.Known(f.quorum.LeaderID)
-		c.Voters = votersFrom(f.quorum, c.Brokers, f.fetchedAgain)
+		c.Voters = votersFrom(f.quorum, c.Brokers, f.followers)
 		c.Observers = observersFrom(f.quorum, c.Brokers)
 	}
 	c.Groups, omitted.groups = placeGroups(wire.SortedKeys(f.groups.Groups), f.offsets, c.Partitions)

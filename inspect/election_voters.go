@@ -13,34 +13,36 @@ import (
 )
 
 const (
-	// voterSilence is how long a voter may go without fetching from the active controller
-	// before it counts as down.
-	voterSilence = 10 * time.Second
-	// fetchSilence is the same limit for a voter whose broker is fenced. A follower fetches at
-	// least every 500 ms, and starts an election after 2 s without a response
-	// (controller.quorum.fetch.timeout.ms).
+	// fetchSilence is how long a voter may go without fetching from the active controller before it
+	// counts as down. A follower fetches at least every 500 ms, and starts an election after 2 s
+	// without a response (controller.quorum.fetch.timeout.ms).
 	fetchSilence = 2 * time.Second
-	// fetchPause is the poll interval for such a voter.
+	// fetchPause is the interval at which the fetch times are polled.
 	fetchPause = 200 * time.Millisecond
+	// fetchesOfALiveVoter is how often a voter's fetch time must advance. It can advance once after the
+	// voter has exited, because the controller holds a fetch until it has records or times out.
+	fetchesOfALiveVoter = 2
 )
 
-// votersFrom decides from the last fetch times which voters are up. The times come from the active
-// controller's clock, so the latest of them serves as the current time.
-//
-// A combined node can vote while its broker is fenced, as during startup or while its heartbeats
-// fail. But it may also have died right after a recent fetch, so it counts as up only if it is in
-// fetchedAgain.
-func votersFrom(quorum *rpc.QuorumPartition, brokers []predict.Broker, fetchedAgain map[int32]bool) []predict.Voter {
+// A voterState is what the fetch times show about a follower. The zero value is a follower without a fetch time.
+type voterState int
+
+const (
+	voterUnconfirmed voterState = iota + 1 // it fetched recently, but may have exited since
+	voterUp
+	voterDown
+)
+
+// votersFrom decides which voters are up. A combined node can vote while its broker is fenced, as during
+// startup, so its broker decides only if the fetch times do not.
+func votersFrom(quorum *rpc.QuorumPartition, brokers []predict.Broker, followers map[int32]voterState) []predict.Voter {
 	voters := make([]predict.Voter, 0, len(quorum.CurrentVoters))
 	for _, v := range quorum.CurrentVoters {
 		voter := predict.Voter{ID: v.ReplicaID}
 		switch {
-		case voter.ID == quorum.LeaderID:
-		case isBrokerDown(brokers, voter.ID):
-			voter.Down = !fetchedAgain[voter.ID]
-		default:
-			silence, known := quorum.Silence(voter.ID)
-			voter.Down = known && silence > voterSilence.Milliseconds()
+		case voter.ID == quorum.LeaderID, followers[voter.ID] == voterUp:
+		case followers[voter.ID] == voterDown, isBrokerDown(brokers, voter.ID):
+			voter.Down = true
 		}
 		voters = append(voters, voter)
 	}
@@ -48,50 +50,51 @@ func votersFrom(quorum *rpc.QuorumPartition, brokers []predict.Broker, fetchedAg
 	return voters
 }
 
-// doubtfulVoters returns the last fetch times of the followers that fetched recently, although their
-// brokers are fenced.
-func doubtfulVoters(quorum *rpc.QuorumPartition, brokers []predict.Broker) map[int32]int64 {
-	lastFetch := map[int32]int64{}
-	for _, v := range quorum.CurrentVoters {
-		silence, known := quorum.Silence(v.ReplicaID)
-		isRecent := known && silence <= fetchSilence.Milliseconds()
-		if isRecent && v.ReplicaID != quorum.LeaderID && isBrokerDown(brokers, v.ReplicaID) {
-			lastFetch[v.ReplicaID] = v.LastFetchTimestamp
-		}
-	}
-	return lastFetch
-}
-
 func isBrokerDown(brokers []predict.Broker, id int32) bool {
 	return slices.ContainsFunc(brokers, func(b predict.Broker) bool { return b.ID == id && b.Down })
 }
 
-// awaitFetches polls the quorum until each voter in first has fetched again or exceeded
-// fetchSilence, and returns those that fetched. first has their last known fetch times.
-func (in *Inspector) awaitFetches(ctx context.Context, servers []kmsg.MetadataResponseBroker, epoch int32, first map[int32]int64) map[int32]bool {
-	alive := map[int32]bool{}
+// checkFollowers polls the quorum until each follower is seen to be up or down, or time runs out. The fetch times
+// come from the active controller's clock, so the latest of them serves as the current time.
+func (in *Inspector) checkFollowers(ctx context.Context, servers []kmsg.MetadataResponseBroker, quorum *rpc.QuorumPartition) map[int32]voterState {
+	states := map[int32]voterState{}
+	fetches := map[int32]int{} // of the unconfirmed followers
+	for _, v := range quorum.CurrentVoters {
+		silence, known := quorum.Silence(v.ReplicaID)
+		switch {
+		case v.ReplicaID == quorum.LeaderID, !known:
+		case silence > fetchSilence.Milliseconds():
+			states[v.ReplicaID] = voterDown
+		default:
+			states[v.ReplicaID] = voterUnconfirmed
+			fetches[v.ReplicaID] = 0
+		}
+	}
 	ctx, cancel := context.WithTimeout(ctx, 2*fetchSilence)
 	defer cancel()
-	for len(first) > 0 && xtime.Sleep(ctx, fetchPause) {
-		quorum, err := in.cluster.DescribeQuorum(ctx, servers)
+	for len(fetches) > 0 && xtime.Sleep(ctx, fetchPause) {
+		later, err := in.cluster.DescribeQuorum(ctx, servers)
 		if err != nil {
 			continue // retry until the timeout
 		}
-		for id, was := range first {
-			silence, known := quorum.Silence(id)
+		for id := range fetches {
+			hasSameClock := later.LeaderEpoch == quorum.LeaderEpoch
+			if hasSameClock && later.Fetched(id) > quorum.Fetched(id) {
+				fetches[id]++
+			}
+			silence, known := later.Silence(id)
 			switch {
-			case id == quorum.LeaderID, known && quorum.LeaderEpoch == epoch && quorum.Fetched(id) > was:
-				alive[id] = true
-				delete(first, id)
+			case id == later.LeaderID, fetches[id] == fetchesOfALiveVoter:
+				states[id] = voterUp
+				delete(fetches, id)
 			case known && silence > fetchSilence.Milliseconds():
-				delete(first, id)
-			case quorum.LeaderEpoch != epoch: // a new controller has a different clock
-				first[id] = quorum.Fetched(id)
+				states[id] = voterDown
+				delete(fetches, id)
 			}
 		}
-		epoch = quorum.LeaderEpoch
+		quorum = later
 	}
-	return alive
+	return states
 }
 
 // observersFrom returns the non-voting controllers: quorum observers that are not brokers.

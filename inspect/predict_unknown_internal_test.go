@@ -1,50 +1,67 @@
 package inspect
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/groupkit/groupkit/inspect/predict"
 )
 
-func TestPredictionsDoNotGuessSkippedConfigs(t *testing.T) {
+// predictWithoutGuesses predicts the steps for partitions on the brokers 1 and 2.
+func predictWithoutGuesses(t *testing.T, c predict.Cluster, doubtsUnclean bool, steps ...predict.Step) predict.Outcome {
+	t.Helper()
+	c.Brokers = []predict.Broker{{ID: 1}, {ID: 2}}
+	run := func(c predict.Cluster) (predict.Rolling, error) {
+		outcome, err := predict.Run(c, steps...)
+		return predict.Rolling{Outcome: outcome}, err
+	}
+	r, err := run(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	removeGuesses(&r, c, run, func(string) bool { return doubtsUnclean })
+	return r.Outcome
+}
+
+func TestPredictionsDoNotGuessUncleanElections(t *testing.T) {
 	for name, test := range map[string]struct {
 		isr     []int32
-		isKnown bool
+		unclean bool
+		want    []int32
 	}{
-		"an in-sync replica remains":     {[]int32{1, 2}, true},
-		"an out-of-sync replica remains": {[]int32{1}, false},
+		"an in-sync replica remains":       {isr: []int32{1, 2}, want: []int32{}},
+		"an out-of-sync replica remains":   {isr: []int32{1}, want: []int32{2}},
+		"only a broker allows to elect it": {isr: []int32{1}, unclean: true, want: []int32{predict.NoLeader}},
 	} {
 		c := predict.Cluster{
-			Brokers:    []predict.Broker{{ID: 1}, {ID: 2}},
-			Partitions: []predict.Partition{{Topic: "a", Leader: 1, Replicas: []int32{1, 2}, ISR: test.isr}},
+			Partitions: []predict.Partition{{Topic: predict.OffsetsTopic, Leader: 1, Replicas: []int32{1, 2}, ISR: test.isr, MinISR: 1, Unclean: test.unclean}},
+			Groups:     []predict.Group{{Name: "g"}},
 		}
-		run := func(c predict.Cluster) (predict.Rolling, error) { return predict.Roll(c, predict.Crash(1)) }
-		guessed, err := run(c)
-		if err != nil {
-			t.Fatal(err)
-		}
-		got, _ := withoutGuesses(guessed, c, run)
-		if isKnown := got.Rounds != nil; isKnown != test.isKnown {
-			t.Fatalf("%s: got a prediction: %t, want %t", name, isKnown, test.isKnown)
-		}
-		if test.isKnown && (got.UnderMinISR != nil || got.Rounds[0].UnderMinISR != nil) {
-			t.Errorf("%s: got %+v, want no UnderMinISR", name, got)
+		got := predictWithoutGuesses(t, c, true, predict.Crash(1))
+		if !slices.Equal(got.Partitions[0].Alternatives, test.want) || !slices.Equal(got.Coordinators[0].Alternatives, test.want) {
+			t.Errorf("%s: got %+v and %+v, want the alternatives %v", name, got.Partitions, got.Coordinators, test.want)
 		}
 	}
 }
 
 // A replica that leaves the ISR stays eligible only below min.insync.replicas.
 func TestPredictionsDoNotGuessEligibleReplicas(t *testing.T) {
-	c := predict.Cluster{
-		ELR: true, Brokers: []predict.Broker{{ID: 1}, {ID: 2}},
-		Partitions: []predict.Partition{{Topic: "a", Leader: 1, Replicas: []int32{1, 2}, ISR: []int32{1, 2}, Unclean: true}},
+	c := predict.Cluster{ELR: true, Partitions: []predict.Partition{{Topic: "a", Leader: 1, Replicas: []int32{1, 2}, ISR: []int32{1, 2}}}}
+	got := predictWithoutGuesses(t, c, false, predict.Stop(2), predict.Stop(1), predict.Return(2))
+	if change := got.Partitions[0]; change.To != nil || !slices.Equal(change.Alternatives, []int32{2}) {
+		t.Errorf("got %+v, want no leader, or else broker 2", change)
 	}
-	run := func(c predict.Cluster) (predict.Rolling, error) {
-		outcome, err := predict.Run(c, predict.Stop(2), predict.Stop(1), predict.Return(2))
-		return predict.Rolling{Outcome: outcome}, err
+}
+
+func TestPredictionsDoNotGuessTheMinISR(t *testing.T) {
+	unknown := predict.Partition{Topic: "unknown", Leader: 1, Replicas: []int32{1}, ISR: []int32{1}}
+	known := predict.Partition{Topic: "known", Leader: 1, Replicas: []int32{1, 2}, ISR: []int32{1, 2}, MinISR: 2}
+	got := predictWithoutGuesses(t, predict.Cluster{Partitions: []predict.Partition{unknown, known}}, false, predict.Crash(1)).UnderMinISR
+	if len(got) != 1 || got[0].Topic != "known" {
+		t.Errorf("got %+v, want only the topic with known configs", got)
 	}
-	guessed, err := run(c)
-	if err != nil || !leadersDependOnConfigs(guessed, c, run) {
-		t.Errorf("got %+v and %v, want an election that depends on the configs", guessed.Partitions, err)
+	got = predictWithoutGuesses(t, predict.Cluster{Partitions: []predict.Partition{unknown}}, false, predict.Crash(1)).UnderMinISR
+	if got != nil {
+		t.Errorf("got %+v without any configs, want nil", got)
 	}
 }

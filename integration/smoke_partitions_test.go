@@ -148,16 +148,16 @@ type predicted struct {
 	} `json:"underMinIsr"`
 }
 
-// impactOf runs groupctl impact for one broker, and checks that every field is present.
+// impactOf runs groupctl impact for a broker whose crash is unsafe, and checks that every field is present.
 func impactOf(t *testing.T, g harness.Groupctl, broker int32) predicted {
 	t.Helper()
 	var fields map[string]any
 	var p predicted
 	args := []string{"impact", "--brokers-down", fmt.Sprint(broker)}
-	if a := g.Run(t, 0, &fields, args...); a.Schema != "groupctl/v1/impact" || len(a.Errors) > 0 {
+	if a := g.Run(t, 4, &fields, args...); a.Schema != "groupctl/v1/impact" || len(a.Errors) > 0 {
 		t.Errorf("got %+v, want the impact schema and no errors", a)
 	}
-	g.Run(t, 0, &p, args...)
+	g.Run(t, 4, &p, args...)
 	if got := slices.Sorted(maps.Keys(fields)); !slices.Equal(got, []string{"controller", "coordinators", "offline", "partitions", "underMinIsr"}) {
 		t.Errorf("got the fields %v, want controller, coordinators, offline, partitions and underMinIsr", got)
 	}

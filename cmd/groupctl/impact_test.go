@@ -43,7 +43,9 @@ func TestImpactOfABroker(t *testing.T) {
 		for _, want := range []string{"LEADERS-CHANGE", "kept: ", "orders", "REASON"} {
 			result.wantStdout(want)
 		}
-		for table := range strings.SplitSeq(strings.TrimSuffix(result.stdout, "\n"), "\n\n") {
+		verdict, tables, _ := strings.Cut(result.stdout, "\n\n")
+		result.check(strings.HasPrefix(verdict, "SAFE: "), "the verdict SAFE first")
+		for table := range strings.SplitSeq(strings.TrimSuffix(tables, "\n"), "\n\n") {
 			aligned(t, table)
 		}
 		fake.run(t, "impact", "--brokers-back", id).wantCode(exit.OK).
@@ -54,17 +56,28 @@ func TestImpactOfABroker(t *testing.T) {
 	})
 }
 
-func TestImpactShowsALowerBoundIfItAssumesMinISR(t *testing.T) {
+func TestImpactFailsForAnUnsafeChange(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newCluster(t)
+		serveQuorum(t, fake.Cluster)
+		for _, more := range []string{"", "--clean", "--one-by-one", "--brokers-back 0,1"} {
+			args := strings.Fields("impact --brokers-down 0,1 " + more)
+			fake.run(t, args...).wantCode(exit.LimitExceeded).wantStdout("UNSAFE: the controller quorum").wantStdout("LEADERS-CHANGE")
+			fake.run(t, append(args, "-o", "json")...).wantCode(exit.LimitExceeded).wantStdout(`"UNSAFE_CHANGE"`)
+		}
+	})
+}
+
+func TestImpactDoesNotGuessDeniedConfigs(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t)
 		serveQuorum(t, fake.Cluster)
 		fake.run(t, "impact", "--brokers-down", "0").wantCode(exit.OK).wantNotInStdout("+")
 
 		fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.DescribeConfigs}, Resource: "orders", Err: kerr.TopicAuthorizationFailed, Count: -1})
-		fake.run(t, "impact", "--brokers-down", "0").wantCode(exit.OK).wantStdout(" 0+ ").wantStderr("DESCRIBE_CONFIGS")
-		fake.run(t, "impact", "--brokers-down", "0,1", "--rolling").wantCode(exit.OK).wantStdout(" 0+ ")
-		fake.run(t, "impact", "--brokers-down", "0,1,2").wantCode(exit.OK).wantStdout(" 52+ (52 new) ")
-		fake.run(t, "-o", "json", "impact", "--brokers-down", "0").wantCode(exit.OK).wantStdout(`"underMinIsr": []`)
+		fake.run(t, "impact", "--brokers-down", "0").wantCode(exit.Partial).wantStdout("UNKNOWN: ").wantStdout(" 0+ ").wantStderr("DESCRIBE_CONFIGS")
+		fake.run(t, "impact", "--brokers-down", "0,1", "--rolling").wantCode(exit.Partial).wantStdout(" 0+ ")
+		fake.run(t, "impact", "--brokers-down", "0,1,2").wantCode(exit.LimitExceeded).wantStdout(" 50+ (50 new) ")
 	})
 }
 
@@ -100,13 +113,14 @@ func TestImpactOfARollingRestart(t *testing.T) {
 		fake := newCluster(t)
 		serveQuorum(t, fake.Cluster)
 		result := fake.run(t, "impact", "--brokers-down", "0,1,2", "--rolling", "--clean")
-		rounds, changes, _ := strings.Cut(result.stdout, "\n\n")
+		_, tables, _ := strings.Cut(result.stdout, "\n\n")
+		rounds, changes, _ := strings.Cut(tables, "\n\n")
 		lines := strings.Split(rounds, "\n")
 		result.wantCode(exit.OK)
 		if len(lines) != 5 || !strings.HasPrefix(lines[0], "ROUND  DOWN  LEADERS-CHANGE") || !strings.HasPrefix(lines[3], "3      2     ") || !strings.HasPrefix(lines[4], "end    -     ") {
 			t.Errorf("want a table of three rounds and the end state, got %v", result)
 		}
-		for table := range strings.SplitSeq(strings.TrimSuffix(result.stdout, "\n"), "\n\n") {
+		for table := range strings.SplitSeq(strings.TrimSuffix(tables, "\n"), "\n\n") {
 			aligned(t, table)
 		}
 		if !strings.Contains(changes, "TOPIC") {

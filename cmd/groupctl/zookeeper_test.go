@@ -119,7 +119,7 @@ func TestSkipTopicConfigsLeavesThemUnknown(t *testing.T) {
 		c.run("group list --lag --max-lag 5" + flag).wantCode(exit.OK).wantNoStderr()
 		c.run("topic leaders --under-min-isr" + flag).wantCode(exit.Partial).wantStderr(flag)
 		c.run("group explain g -o json" + flag).wantStdout("topic configs are not read")
-		c.run("impact --brokers-down 0 -o json" + flag).wantCode(exit.Partial).wantStdout(`"underMinIsr": null`)
+		c.run("impact --brokers-down 0 --clean -o json" + flag).wantCode(exit.Partial).wantStdout(`"underMinIsr": null`)
 		c.run("elect preferred orders:0" + flag).wantStderr("topic configs are not read")
 	})
 }

@@ -13,8 +13,8 @@ type Outcome struct {
 	// Offline lists all partitions that have no leader afterwards.
 	Offline []OfflinePartition `json:"offline"`
 	// UnderMinISR lists all partitions with fewer in-sync replicas than min.insync.replicas
-	// afterwards, including offline ones. They reject writes with acks=all. It is nil if an Inspector
-	// made the prediction with inspect.SkipTopicConfigs.
+	// afterwards, including offline ones. They reject writes with acks=all. An Inspector omits the
+	// topics whose configs it did not read, and leaves the field nil if it read none.
 	UnderMinISR []UnderMinISR `json:"underMinIsr"`
 	// Elections are the results of [ElectPreferred] and [ElectUnclean] steps. Each partition that a
 	// step names has an entry. If a step names none, only partitions that needed an election have
@@ -47,7 +47,8 @@ type Change struct {
 	Reason Rule   `json:"reason"`
 	// Alternatives lists other brokers that could become the leader instead of To; -1 stands for no
 	// leader. It is set if several nodes go down or return at once, and the result depends on the
-	// order in which the controller notices them.
+	// order in which the controller notices them. An Inspector also adds the leaders that depend on
+	// uncertain topic configs.
 	Alternatives []int32 `json:"alternatives"`
 }
 

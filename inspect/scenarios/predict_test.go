@@ -67,8 +67,26 @@ func newElectionFakeUpTo(t *testing.T, version, quorumCode int16, before ...func
 	}
 	topic.Partitions = append(topic.Partitions, partition)
 	answer.Topics = append(answer.Topics, topic)
+	serveFetchingVoters(fake, answer)
 	kafkatest.ServeQuorum(t, fake, answer)
 	return fake
+}
+
+// serveFetchingVoters responds to DescribeQuorum with fetch times that advance with the clock. Call it before ServeQuorum.
+func serveFetchingVoters(fake *kafkatest.Cluster, first *kmsg.DescribeQuorumResponse) {
+	began := time.Now()
+	fake.ControlKey(int16(kmsg.DescribeQuorum), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		fake.KeepControl()
+		quorum := first.Topics[0].Partitions[0]
+		quorum.CurrentVoters = slices.Clone(quorum.CurrentVoters)
+		for i := range quorum.CurrentVoters {
+			quorum.CurrentVoters[i].LastFetchTimestamp += time.Since(began).Milliseconds()
+		}
+		resp := *first
+		resp.Version = req.GetVersion()
+		resp.Topics = []kmsg.DescribeQuorumResponseTopic{{Topic: first.Topics[0].Topic, Partitions: []kmsg.DescribeQuorumResponseTopicPartition{quorum}}}
+		return &resp, nil, true
+	})
 }
 
 func TestElectionState(t *testing.T) {
@@ -162,19 +180,24 @@ func TestSilentVoterWithoutAControllerTimestamp(t *testing.T) {
 	})
 }
 
-// A voter on a fenced broker (7 here) is up if it keeps fetching, and down otherwise.
-func TestAVoterOnAFencedBroker(t *testing.T) {
+// A voter is up only if it keeps fetching. Node 7 is a fenced broker, and node 9 a dedicated controller.
+func TestVotersAreUpIfTheyKeepFetching(t *testing.T) {
 	for name, voter := range map[string]struct {
+		id             int32
 		fetches, moves bool // it keeps fetching; the controller fails over
+		isParked       bool // the controller completes its last fetch later
 		before         int64
 		down           bool
 	}{
-		"that fetches":                           {fetches: true},
-		"that fetches from another controller":   {fetches: true, moves: true},
-		"that has just died":                     {down: true},
-		"that has just died with the controller": {moves: true, down: true},
-		"that died before the broker was fenced": {before: 5_000, down: true},
-		"that resumes fetching too late":         {before: 2_500, fetches: true, down: true},
+		"that fetches":                           {id: 7, fetches: true},
+		"that fetches from another controller":   {id: 7, fetches: true, moves: true},
+		"that has just died":                     {id: 7, down: true},
+		"that has just exited":                   {id: 7, isParked: true, down: true},
+		"that has just died with the controller": {id: 7, moves: true, down: true},
+		"that died before the broker was fenced": {id: 7, before: 5_000, down: true},
+		"that resumes fetching too late":         {id: 7, before: 2_500, fetches: true, down: true},
+		"dedicated, that fetches":                {id: 9, fetches: true},
+		"dedicated, that has just exited":        {id: 9, isParked: true, down: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -197,8 +220,11 @@ func TestAVoterOnAFencedBroker(t *testing.T) {
 							if voter.fetches {
 								at += passed / 300 * 300
 							}
+							if voter.isParked && passed >= 300 {
+								at += 300
+							}
 							for i, v := range []int64{clock, clock, at} {
-								p.CurrentVoters[i].ReplicaID, p.CurrentVoters[i].LastFetchTimestamp = []int32{1, 2, 7}[i], v
+								p.CurrentVoters[i].ReplicaID, p.CurrentVoters[i].LastFetchTimestamp = []int32{1, 2, voter.id}[i], v
 							}
 						})
 						answer.Version = req.GetVersion()
@@ -206,7 +232,7 @@ func TestAVoterOnAFencedBroker(t *testing.T) {
 					})
 				})
 				answer, err := inspect.New(newClient(t, fake)).ElectionState(testContext(t))
-				if want := []predict.Voter{{ID: 1}, {ID: 2}, {ID: 7, Down: voter.down}}; err != nil || !slices.Equal(answer.Data.Voters, want) {
+				if want := []predict.Voter{{ID: 1}, {ID: 2}, {ID: voter.id, Down: voter.down}}; err != nil || !slices.Equal(answer.Data.Voters, want) {
 					t.Errorf("got error %v, voters %+v, errors %+v; want %+v", err, answer.Data.Voters, answer.Errors, want)
 				}
 			})
@@ -382,13 +408,46 @@ func TestPredictReportsItsAssumptions(t *testing.T) {
 		if err != nil || len(answer.Data.Partitions) != 4 || answer.Data.Controller.Quorum.Kept != nil {
 			t.Fatalf("got error %v, answer %+v; want 4 partitions and an unknown quorum", err, answer)
 		}
-		if got := codes(answer.Errors); !slices.Equal(got, []inspect.Code{inspect.CodeNotAuthorized}) || !strings.Contains(answer.Errors[0].Message, "assume that the controller quorum keeps its majority") {
-			t.Errorf("got errors %+v, want one that the quorum is assumed to keep its majority", answer.Errors)
-		}
-		if got := codes(answer.Warnings); !slices.Equal(got, []inspect.Code{inspect.CodeNotAuthorized}) || !strings.Contains(answer.Warnings[0].Message, "and no unclean elections") {
-			t.Errorf("got warnings %+v, want one that clean elections are assumed", answer.Warnings)
+		if len(answer.Errors) != 2 || !strings.Contains(answer.Errors[0].Message, "assume that the controller quorum keeps its majority") ||
+			!strings.Contains(answer.Errors[1].Message, "DESCRIBE_CONFIGS") || answer.Data.UnderMinISR != nil {
+			t.Errorf("got errors %+v and %+v, want one for the quorum, one for the configs, and no UnderMinISR", answer.Errors, answer.Data.UnderMinISR)
 		}
 	})
+}
+
+// Voter 9 is a dedicated controller, which does not have the brokers' own settings.
+func TestPredictDoubtsUncleanElectionsThatOnlyABrokerAllows(t *testing.T) {
+	for source, want := range map[kmsg.ConfigSource][]int32{
+		kmsg.ConfigSourceStaticBrokerConfig:         {predict.NoLeader},
+		kmsg.ConfigSourceDynamicBrokerConfig:        {predict.NoLeader},
+		kmsg.ConfigSourceDynamicDefaultBrokerConfig: {},
+		kmsg.ConfigSourceDynamicTopicConfig:         {},
+	} {
+		kafkatest.InVirtualTime(t, func(t *testing.T) {
+			fake := newElectionFake(t, 0)
+			fake.ControlKey(int16(kmsg.DescribeConfigs), func(req kmsg.Request) (kmsg.Response, error, bool) {
+				fake.KeepControl()
+				resp := req.ResponseKind().(*kmsg.DescribeConfigsResponse)
+				for _, requested := range req.(*kmsg.DescribeConfigsRequest).Resources {
+					resp.Resources = append(resp.Resources, kmsg.DescribeConfigsResponseResource{
+						ResourceName: requested.ResourceName,
+						Configs: []kmsg.DescribeConfigsResponseResourceConfig{
+							{Name: "min.insync.replicas", Value: new("1")},
+							{Name: "unclean.leader.election.enable", Value: new("true"), Source: source},
+						},
+					})
+				}
+				return resp, nil, true
+			})
+			answer, err := inspect.New(newClient(t, fake)).Predict(testContext(t), predict.Stop(0))
+			if err != nil || answer.Err() != nil {
+				t.Fatal(err, answer.Errors)
+			}
+			if got := answer.Data.Partitions[1]; got.Topic != "lossy" || got.Reason != predict.RuleUnclean || !slices.Equal(got.Alternatives, want) {
+				t.Errorf("%v: got %+v, want an unclean election with the alternatives %v", source, got, want)
+			}
+		})
+	}
 }
 
 // BenchmarkPredict predicts the crash of one of three brokers, with 100,000 partitions and 10,000

@@ -151,7 +151,7 @@ func (l *electionLab) commandAgrees(line string, o predict.Outcome) {
 	}
 	printsTheSame(args, func() (predict.Outcome, error) {
 		var printed predict.Outcome
-		_, err := l.ctl.TryJSON(l.t, 0, &printed, args...)
+		err := l.runImpact(&printed, args)
 		return printed, err
 	})
 	if len(strings.Split(nodes, ",")) > 1 {
@@ -161,7 +161,7 @@ func (l *electionLab) commandAgrees(line string, o predict.Outcome) {
 	args = append(args, "--rolling")
 	printsTheSame(args, func() (predict.Outcome, error) {
 		var rolling predict.Rolling
-		if _, err := l.ctl.TryJSON(l.t, 0, &rolling, args...); err != nil {
+		if err := l.runImpact(&rolling, args); err != nil {
 			return predict.Outcome{}, err
 		}
 		if len(rolling.Rounds) != 1 {
@@ -169,6 +169,18 @@ func (l *electionLab) commandAgrees(line string, o predict.Outcome) {
 		}
 		return rolling.Rounds[0].Outcome, nil
 	})
+}
+
+// runImpact decodes a complete prediction, whether its verdict is safe or unsafe.
+func (l *electionLab) runImpact(data any, args []string) error {
+	answer, err := l.ctl.TryJSON(l.t, 0, data, args...)
+	if err != nil {
+		answer, err = l.ctl.TryJSON(l.t, 4, data, args...)
+	}
+	if err == nil && len(answer.Errors) > 0 {
+		return fmt.Errorf("the prediction is incomplete: %v", answer.Errors)
+	}
+	return err
 }
 
 // parse converts one step of a script into the model's step and the action on the cluster.

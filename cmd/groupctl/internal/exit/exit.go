@@ -9,7 +9,7 @@ const (
 	Failure       = 1 // Kafka or local failure
 	Usage         = 2 // invalid command line; nothing was sent
 	NotFound      = 3 // nothing that was requested exists
-	LimitExceeded = 4 // a group exceeds --max-lag or --max-age
+	LimitExceeded = 4 // a check failed: a group is behind, or a change is unsafe
 	Partial       = 5 // a result with errors: data is missing, or a check of the cluster failed
 )
 

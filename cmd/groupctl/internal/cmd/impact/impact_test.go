@@ -43,7 +43,7 @@ func TestImpactTables(t *testing.T) {
 		t.Fatal(err)
 	}
 	var text bytes.Buffer
-	if err := output.WriteTable(&text, false, func(t *output.Table) { impactTables(t, &predict.Rolling{Outcome: o}, false) }); err != nil {
+	if err := output.WriteTable(&text, false, func(t *output.Table) { impactTables(t, &predict.Rolling{Outcome: o}) }); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
