@@ -51,8 +51,12 @@ func TestExplainSaysWhatItDidNotRead(t *testing.T) {
 		}
 		v := d.Verdicts[0]
 		reassures := v.Do == "Nothing." || strings.Contains(fmt.Sprint(v), "keeps up")
-		if want := test.remedy == ""; v.Cause != explain.Fine || reassures != want {
-			t.Errorf("%s: got %+v, want fine, and reassurance: %t", test.name, v, want)
+		want := explain.Unexplained
+		if test.remedy == "" {
+			want = explain.Fine
+		}
+		if v.Cause != want || reassures != (want == explain.Fine) {
+			t.Errorf("%s: got %+v, want %s, and reassurance only if that is fine", test.name, v, want)
 		}
 	}
 }

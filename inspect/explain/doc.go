@@ -35,10 +35,12 @@
 // Each partition with a [Backlog] gets one state from its [OffsetHistory]: current, catching up,
 // steadily delayed, behind, stalled, abandoned or unknown. Behind yields [FallingBehind], abandoned
 // yields [AbandonedTopic], and stalled yields [Stalled], [StuckRebalance] or [OpenTransaction]. These
-// verdicts, [Overloaded] and [StuckWarmUp] come before any that may describe normal operation, such as
-// [RollingRestart]. The other states are [Fine], but the group is said to keep up only if every
-// partition is current. A partition that waits while its owner's total backlog shrinks is catching up,
-// unless [Limits.StallAfter] is set.
+// verdicts, [Overloaded] and [StuckWarmUp] come before faults that are over, and before any verdict that may
+// describe normal operation, such as [RollingRestart]. A partition that waits while its owner's total
+// backlog shrinks is catching up, unless [Limits.StallAfter] is set.
+//
+// The other states are [Fine], but the group is said to keep up only if every partition is current. If
+// records may be waiting and no progress was seen, the verdict is [Unexplained] instead.
 //
 // If a lag is unknown ([OffsetHistory.LagUnknown]), or [CheckProgress] is inconclusive, the group is not
 // said to keep up, and the advice names the step that would show more. The partitions that were read

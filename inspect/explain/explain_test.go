@@ -356,11 +356,13 @@ func TestRandomObservations(t *testing.T) {
 		if accounted != d.Rebalances {
 			t.Errorf("the accounts total %d rebalances, want %d: %+v", accounted, d.Rebalances, d.Accounts)
 		}
+		_, found := diagnose(newHistory("g", seen, Limits{}))
+		isWaiting := slices.ContainsFunc(found, func(f *finding) bool { return f.isWaiting }) // which outranks the history
 		for i, v := range d.Verdicts {
 			if v.Says == "" || v.Do == "" || v.Sure == "" || v.Explains < 0 || len(v.Evidence) > maxEvidence {
 				t.Errorf("got verdict %+v, want all fields set and limited evidence", v)
 			}
-			if i > 0 && v.Sure.rank() < d.Verdicts[i-1].Sure.rank() {
+			if i > 0 && !isWaiting && v.Sure.rank() < d.Verdicts[i-1].Sure.rank() {
 				t.Errorf("got order %v, want descending confidence", causesOf(d))
 			}
 		}

@@ -84,6 +84,11 @@ func TestSlowKIP848Reconciliation(t *testing.T) {
 		polledKIP848(12, "Reconciling", 4, atEpoch(a, 3, 0, 1), atEpoch(b, 4)),
 	}
 	unresponsive := []Observation{
+		polledKIP848(0, "Stable", 3, atEpoch(a, 3, 0, 1)),
+		polledKIP848(1, "Reconciling", 4, atEpoch(a, 3, 0, 1), atEpoch(b, 4)),
+		polledKIP848(12, "Reconciling", 4, atEpoch(a, 3, 0, 1), atEpoch(b, 4)),
+	}
+	kept := []Observation{ // since KAFKA-20431
 		polledKIP848(0, "Stable", 3, atEpoch(a, 3, 0, 1, 2, 3)),
 		polledKIP848(1, "Reconciling", 4, atEpoch(a, 3, 0, 1, 2, 3), atEpoch(b, 4)),
 		polledKIP848(12, "Reconciling", 4, atEpoch(a, 3, 0, 1, 2, 3), atEpoch(b, 4)),
@@ -95,6 +100,7 @@ func TestSlowKIP848Reconciliation(t *testing.T) {
 		quotes     string
 	}{
 		{"revocation observed", revoking, Certain, `"a-1" had to revoke orders-2, orders-3, and had not done so after 8s`},
+		{"revoked partitions stay listed", kept, Certain, `"a-1" had to revoke orders-2, orders-3, and had not done so after 6s`},
 		{"no revocation observed", unresponsive, Likely, `"a-1" stayed at epoch 3, behind its group, for at least 11s`},
 	} {
 		d := Diagnose("g", test.seen, Limits{})

@@ -176,7 +176,7 @@ func historyCases() []historyCase {
 				with("cooperative-sticky", logged(200, 4, a, b, c)), with("cooperative-sticky", logged(201, 5, a, b, c)),
 			}, Fine, Likely, "4 times: 2 members joined; 2 rebalances followed from an earlier one", "Nothing", nil,
 		},
-		{"a KIP-848 member never acknowledges, and others come", epochs, SlowToRejoin, Likely, `"a-1"`, "max.poll.interval.ms", []Cause{Fine}},
+		{"a KIP-848 member never acknowledges, and others come", epochs, SlowToRejoin, Certain, `"a-1"`, "max.poll.interval.ms", []Cause{Fine}},
 		{"a client crash-loops under new IDs", crashing, LeavesRepeatedly, Likely, `The client "x" at 10.0.0.1 goes away and comes back, every 30s`, "crash loop", nil},
 		{"two applications share a group, and one of them restarts", twoApps, LeavesRepeatedly, Likely, `"mailer"`, "crash loop", nil},
 		{

@@ -79,3 +79,22 @@ func TestOrderBlamesASingleClientUnlessItStaysUntilThePollLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestOrderPutsPresentTroubleBeforeHistory(t *testing.T) {
+	a := member("a-1", 0)
+	var past []Observation
+	for n := range 4 {
+		second := float64(10 * n)
+		past = append(past, logged(second, int32(2*n+1), a), logged(second+5, int32(2*n+2), a, member(fmt.Sprint("x-", n), 1)))
+	}
+	last := member("x-3", 1)
+	for want, present := range map[Cause][]Observation{
+		Stalled:      {polled(600, "Stable", a, last), waiting(func(b *Backlog) { b.Lag = 1 })},
+		SlowToRejoin: {polled(590, "Stable", a, last), polled(592, "PreparingRebalance", a, last), polled(600, "PreparingRebalance", a, last)},
+	} {
+		got := causesOf(Diagnose("g", slices.Concat(past, present), Limits{}))
+		if !slices.Equal(got, []Cause{want, LeavesRepeatedly}) {
+			t.Errorf("got %v, want %s before the crash loop that is over", got, want)
+		}
+	}
+}

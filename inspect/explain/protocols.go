@@ -15,11 +15,8 @@ func detectProtocols(h *history) []*finding {
 		describeProtocolRejections(h, verdict, rejected)
 		found = append(found, verdict)
 	}
-	if changes := assignorChanges(h); len(changes) > 0 {
+	if changes := assignorChanges(h); returnsToAnAssignor(changes) {
 		verdict := newFinding(ProtocolMismatch, Likely, h.advise(advicePreferTheSame))
-		if len(changes) == 1 {
-			verdict.Sure = Possible
-		}
 		verdict.claim(changes...)
 		describeAssignorChanges(verdict, changes)
 		found = append(found, verdict)
@@ -44,12 +41,28 @@ func countCandidates(rejected rejections) (n int) {
 func assignorChanges(h *history) []*rebalance {
 	var changes []*rebalance
 	for _, r := range h.rebalances {
-		isComparable := r.before.Type == r.after.Type && r.before.Assignor != nil && r.after.Assignor != nil
-		if isComparable && *r.before.Assignor != *r.after.Assignor {
+		if r.changesAssignor() {
 			changes = append(changes, r)
 		}
 	}
 	return changes
+}
+
+func (r *rebalance) changesAssignor() bool {
+	isComparable := r.before.Type == r.after.Type && r.before.Assignor != nil && r.after.Assignor != nil
+	return isComparable && *r.before.Assignor != *r.after.Assignor
+}
+
+// returnsToAnAssignor reports whether the group went back to an assignor that it had left. A change that lasts is a roll-out.
+func returnsToAnAssignor(changes []*rebalance) bool {
+	left := map[string]bool{}
+	for _, r := range changes {
+		left[*r.before.Assignor] = true
+		if left[*r.after.Assignor] {
+			return true
+		}
+	}
+	return false
 }
 
 // lastAssignor returns the last assignor that a poll showed, or "".

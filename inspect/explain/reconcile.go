@@ -41,9 +41,7 @@ func (u stall) tooLong(limits Limits) time.Duration {
 }
 
 // laggingMembers finds KIP-848 members that lag behind the group epoch, which a member
-// reaches only after revoking partitions. Describe responses omit pending
-// revocations, so they are inferred: the partitions that disappear from a
-// member while it lags (see Kafka's CurrentAssignmentBuilder).
+// reaches only after revoking partitions.
 func laggingMembers(h *history) []*stall {
 	var all []*stall
 	open := map[string]*stall{}
@@ -72,14 +70,27 @@ func laggingMembers(h *history) []*stall {
 			}
 			u.last = o.At
 			if u.revokingSince.IsZero() {
-				u.revoking = without(before, m.Owned)
-				if len(u.revoking) > 0 {
-					u.revokingSince = o.At
-				}
+				u.findRevocation(before, m)
 			}
 		}
 	}
 	return all
+}
+
+// findRevocation infers a pending revocation from the latest poll, given the member's partitions at the previous one.
+// Before KAFKA-20431, the partitions disappear when the member is told to revoke them. Since then they remain, and
+// only the target shows the revocation, of which the member learns with its next heartbeat.
+func (u *stall) findRevocation(before []watch.TopicPartitions, m watch.Member) {
+	told := u.since.Add(defaultHeartbeat)
+	disappeared, surplus := without(before, m.Owned), without(m.Owned, m.Assigned)
+	switch {
+	case len(disappeared) > 0:
+		u.revoking = disappeared
+		u.revokingSince = u.last
+	case len(surplus) > 0 && m.Assigned != nil && !u.last.Before(told):
+		u.revoking = surplus
+		u.revokingSince = told
+	}
 }
 
 // laggingSince returns when the log shows the group passing the epoch that a member had at a poll, or
@@ -126,6 +137,7 @@ func detectSlowReconciliation(h *history, departures []*departure) []*finding {
 	var longest time.Duration
 	waits := 0
 	prolonged := map[*rebalance]bool{}
+	mayHaveCrashed := false
 	for _, u := range laggingMembers(h) {
 		lasted := u.tooLong(h.limits)
 		if lasted == 0 {
@@ -135,6 +147,10 @@ func detectSlowReconciliation(h *history, departures []*departure) []*finding {
 		verdict.late = append(verdict.late, delay{u.member.ID, Span{u.last.Add(-lasted), u.last}})
 		longest = max(longest, lasted)
 		waits++
+		if u.last.Equal(h.polls[len(h.polls)-1].At) {
+			verdict.isWaiting = true
+			mayHaveCrashed = mayHaveCrashed || u.last.Sub(u.since) < defaultSession
+		}
 		for _, r := range h.rebalances {
 			if !r.at.Before(u.since.Add(-2*time.Second)) && !r.at.After(u.last) {
 				prolonged[r] = true
@@ -158,6 +174,9 @@ func detectSlowReconciliation(h *history, departures []*departure) []*finding {
 	verdict.Members = sortedRefs(involved)
 	verdict.Prolongs = len(prolonged)
 	verdict.Says = fmt.Sprintf("The group waited up to %s for %s to revoke partitions, %s.", about.Duration(longest), describeMembers(verdict.Members), times(waits))
+	if mayHaveCrashed {
+		nameCrash(verdict)
+	}
 	return []*finding{verdict}
 }
 

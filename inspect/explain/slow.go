@@ -47,7 +47,9 @@ func detectSlowRejoins(h *history, departures []*departure) []*finding {
 		}
 	}
 	alsoDropped(departures, involved, verdict)
+	mayHaveCrashed := false
 	if w := h.waiting(); w != nil {
+		verdict.isWaiting = true
 		last := h.polls[len(h.polls)-1]
 		before := last.Look
 		if w.before != nil {
@@ -63,6 +65,7 @@ func detectSlowRejoins(h *history, departures []*departure) []*finding {
 			return !ok
 		})
 		findLateMember(h, open, involved, verdict)
+		mayHaveCrashed = w.preparing() < h.longestSession(*before)
 	}
 	if waits == 0 {
 		waits = slowByCommits(h, involved, verdict, &longest)
@@ -81,7 +84,25 @@ func detectSlowRejoins(h *history, departures []*departure) []*finding {
 		verdict.Sure = Possible
 		verdict.Says = fmt.Sprintf("The group waited up to %s for a member to rejoin, %s; the member could not be identified.", about.Duration(longest), times(waits))
 	}
+	if mayHaveCrashed {
+		nameCrash(verdict)
+	}
 	return []*finding{verdict}
+}
+
+// longestSession returns the longest time for which a group waits for a member that has crashed.
+func (obs *observations) longestSession(g watch.Group) time.Duration {
+	var longest time.Duration
+	for _, m := range g.Members {
+		longest = max(longest, obs.sessionOf(m))
+	}
+	return cmp.Or(longest, defaultSession)
+}
+
+// nameCrash qualifies a wait that is still shorter than a session. Until then, a dead member looks like a slow one.
+func nameCrash(verdict *finding) {
+	verdict.Says += " It is still waiting, perhaps for a member that has crashed."
+	verdict.Do = adviceCheckCrash + " Otherwise: " + lowerFirst(verdict.Do)
 }
 
 // alsoDropped attributes the unclassified departures of a client that was

@@ -78,25 +78,25 @@ func stateCases() []progressCase {
 	emptied := []Observation{logged(0, 1, member("a-1", 0)), logged(10, 2), polled(600, "Empty"), unread}
 
 	lastRecords := append(commits(0, 60, 5, 0, 1), waiting(func(b *Backlog) { b.Lag = 1 }), waiting(func(b *Backlog) { b.Partition, b.Lag = 1, 1 }))
-	healthy, stalled := []Cause{Fine}, []Cause{Stalled}
+	healthy, unseen, stalled := []Cause{Fine}, []Cause{Unexplained}, []Cause{Stalled}
 	return []progressCase{
 		{"current", groupWith(consumption(5, 599, fullSpeed)), healthy, Certain, "keeps up"},
 		{"rare commits", groupWith(consumption(160, 599, fullSpeed)), healthy, Likely, "keeps up"},
-		{"a commit is late", groupWith(consumption(5, 560, fullSpeed)), healthy, Possible, "no recent commit was seen (--for 1m)"},
+		{"a commit is late", groupWith(consumption(5, 560, fullSpeed)), unseen, Possible, "no recent commit was seen (--for 1m)"},
 		{"half speed", half, []Cause{FallingBehind}, Likely, "arriving 10/s, handled 5/s, lag 3025, age 5m3s"},
 		{"a steady delay", groupWith(consumption(5, 599, func(s int64) int64 { return 10 * max(s-90, 0) })), healthy, Possible, "steadily delayed"},
 		{"a rewind", groupWith(consumption(5, 599, rewound)), healthy, Likely, "moved back from offset 4950 to 0"},
 		{"stopped", groupWith(consumption(5, 500, fullSpeed)), stalled, Likely, "waited for 1m40s"},
 		{"abandoned", abandoned, []Cause{AbandonedTopic}, Likely, `No member subscribes to "orders"`},
-		{"no commit is visible", hidden, healthy, Possible, "--for 6m"},
+		{"no commit is visible", hidden, unseen, Possible, "--for 6m"},
 		{"only other commits are visible", append(slices.Clone(hidden), otherCommit), stalled, Possible, "up to 2m"},
 		{"turns", takingTurns(), healthy, Possible, "catching up: orders-1 waits"},
-		{"the first owner has just started", started, healthy, Possible, "has just started"},
-		{"one lag is unknown", append(groupWith(consumption(5, 599, fullSpeed)), unread), healthy, Possible, "the lag of orders-1 is unknown; from the other partitions: arriving 10/s"},
-		{"one lag is unknown, and another stands", append(groupWith(consumption(5, 560, fullSpeed)), unread), healthy, Possible, "a backlog of at least"},
+		{"the first owner has just started", started, unseen, Possible, "has just started"},
+		{"one lag is unknown", append(groupWith(consumption(5, 599, fullSpeed)), unread), unseen, Possible, "the lag of orders-1 is unknown; from the other partitions: arriving 10/s"},
+		{"one lag is unknown, and another stands", append(groupWith(consumption(5, 560, fullSpeed)), unread), unseen, Possible, "a backlog of at least"},
 		{"one lag is unknown in a stalled group", append(groupWith(consumption(5, 500, fullSpeed)), unread), stalled, Likely, "lag at least"},
-		{"one partition is quiet", append(groupWith(consumption(5, 599, fullSpeed)), quiet), healthy, Possible, "the partitions with a committed offset keep up"},
-		{"all partitions are quiet", []Observation{polled(0, "Stable", member("a-1", 1)), polled(600, "Stable", member("a-1", 1)), quiet}, healthy, Possible, adviceCheckStartOffset},
+		{"one partition is quiet", append(groupWith(consumption(5, 599, fullSpeed)), quiet), unseen, Possible, "the partitions with a committed offset keep up"},
+		{"all partitions are quiet", []Observation{polled(0, "Stable", member("a-1", 1)), polled(600, "Stable", member("a-1", 1)), quiet}, unseen, Possible, adviceCheckStartOffset},
 		{"turns can be limited", takingTurns(), healthy, Possible, "--stall-after"},
 		{"a topic was dropped long ago", leftover, healthy, Certain, doNothing},
 		{"a short history hides when", append(slices.Clone(leftover), cutShort), healthy, Possible, "stopped consuming orders-0"},
@@ -137,8 +137,8 @@ func TestStatesKeepAnExplicitStallLimit(t *testing.T) {
 		t.Errorf("during another partition's turn, with a limit of 1m: got %+v, want %s", got, Stalled)
 	}
 	stopped := groupWith(consumption(5, 300, fullSpeed))
-	if got := Diagnose("g", stopped, Limits{StallAfter: time.Hour}).Verdicts[0]; got.Cause != Fine {
-		t.Errorf("after 5m with a limit of 1h: got %+v, want %s", got, Fine)
+	if got := Diagnose("g", stopped, Limits{StallAfter: time.Hour}).Verdicts[0]; got.Cause != Unexplained {
+		t.Errorf("after 5m with a limit of 1h: got %+v, want %s", got, Unexplained)
 	}
 }
 

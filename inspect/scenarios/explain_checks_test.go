@@ -76,7 +76,7 @@ func TestExplainChecksFromTheBottomUp(t *testing.T) {
 		texts []string
 	}{
 		{"healthy", func(cluster) {}, explain.Fine, []string{"certain", "enough in-sync replicas", "has a leader", "topic exists", "has an owner", "keeps up"}},
-		{"old records without a commit", func(cluster) {}, explain.Fine, []string{"possible"}},
+		{"old records without a commit", func(cluster) {}, explain.Unexplained, []string{"possible"}},
 		{"no coordinator", func(c cluster) { degradeOffsetsTopic(c, -1) }, explain.BrokerFault, []string{"has no coordinator"}},
 		{"coordinator cannot write", func(c cluster) { degradeOffsetsTopic(c, coordinator(c)) }, explain.BrokerFault, []string{"min.insync.replicas"}},
 		{"coordinator hangs", func(c cluster) { c.Hang(coordinator(c)) }, explain.BrokerFault, []string{"listed as a coordinator"}},

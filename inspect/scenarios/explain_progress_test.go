@@ -24,7 +24,7 @@ func TestExplainDoesNotTrustTimestamps(t *testing.T) {
 		warns       bool
 	}{
 		{"old records arrive just before the end", -time.Hour, 25 * time.Second, explain.Fine, false},
-		{"old records wait briefly", -time.Hour, 20 * time.Second, explain.Fine, true},
+		{"old records wait briefly", -time.Hour, 20 * time.Second, explain.Unexplained, true},
 		{"old records wait for long", -time.Hour, 0, explain.Stalled, true},
 		{"records from the future wait for long", time.Hour / 2, 0, explain.Stalled, true},
 	} {

@@ -132,8 +132,8 @@ func TestExplainReadsTheLogAfterStop(t *testing.T) {
 		if err != nil || len(answer.Errors) != 1 || !strings.HasPrefix(answer.Errors[0].Message, "interrupted") || len(answer.Warnings) > 0 || answer.Data.State != "Stable" {
 			t.Fatalf("got error %v, answer %+v; want a stable group, one \"interrupted\" error and no warnings", err, answer)
 		}
-		if v := answer.Data.Verdicts[0]; v.Cause != explain.Fine || v.Sure != explain.Possible {
-			t.Errorf("got verdict %+v, want Fine with certainty Possible", v)
+		if v := answer.Data.Verdicts[0]; v.Cause != explain.Unexplained || v.Sure != explain.Possible {
+			t.Errorf("got verdict %+v, want Unexplained with certainty Possible", v)
 		}
 	})
 }
@@ -363,7 +363,7 @@ func TestExplainReconstructsEarlierMembers(t *testing.T) {
 		for _, budget := range []int64{500_000, 20 * count} {
 			answer := explained(t, inspect.New(newClient(t, fake), inspect.LogBudget(budget, 64<<20, time.Minute)), "workers", 600*time.Millisecond)
 			d := answer.Data
-			if len(d.Verdicts) != 1 || d.Verdicts[0].Cause != explain.Fine || !strings.Contains(d.Verdicts[0].Says, "members went") || d.Rebalances < 15 {
+			if len(d.Verdicts) != 1 || len(d.Accounts) != 1 || d.Accounts[0].Cause != explain.Fine || !strings.Contains(d.Verdicts[0].Says, "members went") || d.Rebalances < 15 {
 				t.Errorf("budget of %d records: got %+v, want a Fine scale-down with at least 15 rebalances", budget, d)
 			}
 		}

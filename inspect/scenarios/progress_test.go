@@ -44,14 +44,14 @@ func TestAllViewsAgreeOnProgress(t *testing.T) {
 	}{
 		{"records wait", write, nothing, 1, false, explain.Stalled},
 		{"only a marker is left", ended(kgo.TryCommit), nothing, 2, false, explain.Fine},
-		{"only a marker is left, without READ", ended(kgo.TryCommit), nothing, 2, true, explain.Fine},
+		{"only a marker is left, without READ", ended(kgo.TryCommit), nothing, 2, true, explain.Unexplained},
 		{"records follow a marker", ended(kgo.TryCommit), write, 2, false, explain.Stalled},
 		{"records follow a marker, without READ", ended(kgo.TryCommit), write, 2, true, explain.Stalled},
 		{"only aborted records are left", ended(kgo.TryAbort), nothing, 0, false, explain.Fine},
 		{"a transaction is open", leftOpen, nothing, 0, false, explain.OpenTransaction},
 		{"a transaction opens after a marker", ended(kgo.TryCommit), leftOpen, 2, false, explain.OpenTransaction},
 		{"records wait before an open transaction", write, leftOpen, 0, false, explain.Stalled},
-		{"no commit, and no new records", write, nothing, -1, false, explain.Fine},
+		{"no commit, and no new records", write, nothing, -1, false, explain.Unexplained},
 		{"no commit, and new records", write, write, -1, false, explain.Stalled},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -77,11 +77,12 @@ func TestAllViewsAgreeOnProgress(t *testing.T) {
 				test.then(t, fake)
 
 				blocked := test.want == explain.OpenTransaction
+				isStalled := blocked || test.want == explain.Stalled
 				if v := <-explained; v.Cause != test.want || blocked && !strings.Contains(v.Says, `"payments-1"`) {
 					t.Errorf("Explain: got %+v, want %s", v, test.want)
 				}
 				isStall := func(e watch.Event) bool { return e.Lag != nil && e.Lag.Stalled }
-				if got, want := w.count(isStall), test.want != explain.Fine; got > 1 || (got == 1) != want {
+				if got, want := w.count(isStall), isStalled; got > 1 || (got == 1) != want {
 					t.Errorf("Watch: got %d stalls, want a stall: %t", got, want)
 				} else if want {
 					if got := w.await(t, "the stall", isStall).Lag.Transaction; (got != nil) != blocked || blocked && got.String() != `the transaction "payments-1"` {
@@ -93,7 +94,7 @@ func TestAllViewsAgreeOnProgress(t *testing.T) {
 					t.Fatal(err)
 				}
 				row := answer.Data[0].Lag.Partitions[0]
-				if waits := row.Age != nil && *row.Age > 0; test.committed >= 0 && waits != (test.want != explain.Fine) || (row.Transaction != nil) != blocked {
+				if waits := row.Age != nil && *row.Age > 0; test.committed >= 0 && waits != isStalled || (row.Transaction != nil) != blocked {
 					t.Errorf("DescribeGroups: got age %v and transaction %v, want them to match %s", row.Age, row.Transaction, test.want)
 				}
 			})

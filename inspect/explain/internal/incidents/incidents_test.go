@@ -105,7 +105,8 @@ func (s *score) add(g *group, verdicts []explain.Verdict) (mistake string) {
 }
 
 func isFault(v explain.Verdict) bool {
-	return v.Cause != explain.Fine && v.Cause != explain.RollingRestart && v.Cause != explain.Empty
+	isOnlyUnknown := v.Cause == explain.Unexplained && strings.HasPrefix(v.Says, "No fault was found")
+	return !isOnlyUnknown && v.Cause != explain.Fine && v.Cause != explain.RollingRestart && v.Cause != explain.Empty
 }
 
 func (s *score) String() string {
