@@ -93,6 +93,7 @@ func stateCases() []progressCase {
 		{"turns", takingTurns(), healthy, Possible, "catching up: orders-1 waits"},
 		{"the first owner has just started", started, unseen, Possible, "has just started"},
 		{"one lag is unknown", append(groupWith(consumption(5, 599, fullSpeed)), unread), unseen, Possible, "the lag of orders-1 is unknown; from the other partitions: arriving 10/s"},
+		{"one lag is unknown, but its commits advance", slices.Concat(groupWith(consumption(5, 599, fullSpeed)), commits(580, 595, 5, 1), []Observation{unread}), healthy, Possible, "could not be fully checked"},
 		{"one lag is unknown, and another stands", append(groupWith(consumption(5, 560, fullSpeed)), unread), unseen, Possible, "a backlog of at least"},
 		{"one lag is unknown in a stalled group", append(groupWith(consumption(5, 500, fullSpeed)), unread), stalled, Likely, "lag at least"},
 		{"one partition is quiet", append(groupWith(consumption(5, 599, fullSpeed)), quiet), unseen, Possible, "the partitions with a committed offset keep up"},
