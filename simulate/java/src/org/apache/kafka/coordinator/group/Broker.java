@@ -17,6 +17,7 @@ import org.apache.kafka.common.compress.Compression;
 import org.apache.kafka.common.message.ConsumerGroupDescribeResponseData;
 import org.apache.kafka.common.message.DeleteGroupsResponseData;
 import org.apache.kafka.common.message.DescribeGroupsResponseData;
+import org.apache.kafka.common.message.OffsetFetchResponseData.OffsetFetchResponseGroup;
 import org.apache.kafka.common.metadata.PartitionRecord;
 import org.apache.kafka.common.metadata.RemoveTopicRecord;
 import org.apache.kafka.common.metadata.TopicRecord;
@@ -170,10 +171,19 @@ final class Broker {
         var groups = request.groups().stream().map(group -> {
             if (group.topics() != null)
                 for (var topic : group.topics()) if (topic.name().isEmpty()) topic.setName(nameOf(topic.topicId()));
-            return service.fetchOffsets(context, group, request.requireStable());
+            return service.fetchOffsets(context, group, request.requireStable()).thenApply(this::withTopicIds);
         }).toList();
         return CompletableFuture.allOf(groups.toArray(CompletableFuture[]::new)).thenApply(done ->
             new OffsetFetchResponse.Builder(groups.stream().map(CompletableFuture::join).toList()).build(context.apiVersion()));
+    }
+
+    /** The offsets of all topics come with names only. KafkaApis adds the ids, which newer responses need. */
+    private OffsetFetchResponseGroup withTopicIds(OffsetFetchResponseGroup group) {
+        for (var topic : group.topics()) {
+            var known = metadata.topics().getTopic(topic.name());
+            if (known != null && topic.topicId().equals(Uuid.ZERO_UUID)) topic.setTopicId(known.id());
+        }
+        return group;
     }
 
     /** Newer requests name topics by their ids, which KafkaApis turns into names. */
