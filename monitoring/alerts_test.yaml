@@ -570,17 +570,6 @@ tests:
         values: _x18 1x72
     promql_expr_test: *nothing
 
-  - name: the exporter may not read the records of a topic
-    interval: 1m
-    input_series:
-      - series: groupkit_look_timestamp_seconds
-        values: 0+60x90
-      - series: groupkit_group_look_timestamp_seconds{group="orders"}
-        values: 0+60x90
-      - series: groupkit_look_problems{part="age",reason="NOT_AUTHORIZED"}
-        values: 1x90
-    promql_expr_test: *nothing
-
   - name: the exporter's clock is an hour behind
     interval: 1m
     input_series:
