@@ -20,6 +20,8 @@ func (h *Host) resetLive(ctx context.Context, to int64) (inspect.Answer[*act.Res
 	defer client.Close()
 	actor := act.New(client)
 	plan, err := actor.PlanReset(ctx, "g", act.ToOffset(to))
+	// A shorter partition is reset to its end, which the plan would refuse.
+	plan.Errors = slices.DeleteFunc(plan.Errors, func(p inspect.Problem) bool { return p.Code == act.CodeOutOfRange })
 	if err == nil {
 		plan, err = actor.PlanLive(ctx, plan)
 	}
