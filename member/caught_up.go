@@ -41,7 +41,9 @@ var (
 // A record is finished if it was handled, skipped, dead-lettered or moved to a
 // retry topic. So is one that a forward Seek has passed, or that retention has
 // deleted; see [Config.OnOutOfRange].
-// With kgo.ReadCommitted, a partition ends before its first open transaction.
+//
+// With read_committed, it also waits for the transactions that were open at the
+// call, because committed records can follow them.
 //
 // It keeps waiting while a named topic is missing or denied, no pattern matches,
 // a partition is leaderless, paused or unassigned, or brokers are unreachable.
@@ -50,7 +52,8 @@ var (
 // # Errors
 //
 // If ctx is canceled, the error wraps ctx.Err(), and names the partitions that
-// lag or could not be seen. The call also fails if:
+// lag or could not be seen, and the offsets of their open transactions. The call
+// also fails if:
 //
 //   - The member has begun to close ([ErrClosed]) or has failed, or Run returns
 //     during the wait. The error wraps that of Run.
@@ -67,7 +70,7 @@ var (
 //     retries may still be pending.
 //   - It cannot see topics that ACLs hide from a pattern.
 //   - It cannot see a rewind in a partition that this member does not own yet.
-//   - It waits for an open transaction if aborted or compacted records directly
+//   - It waits for a later transaction if aborted or compacted records directly
 //     precede it, because the member commits past those only with the next record.
 //   - A partition that has no valid commit and starts after its last record can also
 //     need another record. That happens with kgo.LookbackOffset, or if its leader

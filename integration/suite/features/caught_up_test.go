@@ -172,6 +172,15 @@ func TestCaughtUpAtACompactedTail(t *testing.T) {
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
+	harness.Eventually(t, "the error names the open transaction", func() (bool, string) {
+		brief, cancel := context.WithTimeout(ctx, 3*time.Second)
+		defer cancel()
+		text := fmt.Sprint(r.WaitCaughtUp(brief))
+		return strings.Contains(text, "must wait for the transaction"), text
+	})
+	if err := open.EndTransaction(ctx, kgo.TryAbort); err != nil {
+		t.Fatal(err)
+	}
 	if err := r.WaitCaughtUp(ctx); err != nil || log.Distinct() != 5 {
 		t.Errorf("got %v after %d records, want nil after 5", err, log.Distinct())
 	}

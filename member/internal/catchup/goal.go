@@ -122,6 +122,7 @@ func (g *goal) query(m Member) query {
 	q := newQuery()
 	q.matchPatterns = g.unmatched != nil
 	q.listBounds = !g.isListed(m)
+	q.listStable = q.listBounds
 	needsVerdict := g.needsVerdict(m)
 	for _, topic := range g.subscribed(m) {
 		q.topics[topic.name] = namedPartitions
@@ -134,6 +135,7 @@ func (g *goal) query(m Member) query {
 				q.partitions[t.id] = -1
 			case t.hasRecords() && needsVerdict:
 				q.partitions[t.id] = t.epoch
+				q.listStable = q.listStable || t.isHeldBack()
 			}
 		}
 	}
@@ -259,6 +261,7 @@ func (g *goal) explainOwn(t *target, own Owned) string {
 	case own.Position >= t.log.End:
 		text = fmt.Sprintf("this member has not committed offset %d yet", own.Position)
 	}
+	text += t.explainTransaction(own.Position)
 	if err := g.cfg.Obstacle(t.id); err != nil {
 		text += fmt.Sprintf(" (%v)", err)
 	}

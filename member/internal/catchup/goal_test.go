@@ -37,7 +37,7 @@ type change func(*snapshot, *logState)
 
 func snapshotWith(changes ...change) snapshot {
 	s := snapshot{cluster: "c", topics: map[string]topicState{"t": {id: topicID, partitions: 1}}}
-	log := logState{highWatermark: 10, epoch: 3, visible: &kgox.Log{End: 10}}
+	log := logState{highWatermark: 10, epoch: 3, bounds: &kgox.Log{End: 10}}
 	for _, apply := range changes {
 		apply(&s, &log)
 	}
@@ -54,8 +54,12 @@ func committed(offset int64, metadata memberbytes.OffsetMetadata) change {
 func endsAt(offset int64) change {
 	return func(_ *snapshot, log *logState) {
 		log.highWatermark = offset
-		log.visible.End = offset
+		log.bounds.End = offset
 	}
+}
+
+func stableAt(offset int64) change {
+	return func(_ *snapshot, log *logState) { log.stable = &offset }
 }
 
 func inEpoch(epoch int32, epochEnd *kgo.EpochOffset) change {
@@ -79,18 +83,20 @@ func TestGoalJudgesSnapshots(t *testing.T) {
 		snapshots [][]change
 		want      string // "reached", or the start of "waits: " or "fails: " with a reason
 	}{
-		"committed":           {[][]change{{done}}, "reached"},
-		"one record short":    {[][]change{{committed(9, "")}}, "waits: t[0]: the group was at offset 9 of 10"},
-		"no commit":           {[][]change{{}}, "waits: t[0]: the group has no committed offset"},
-		"later records":       {[][]change{{}, {done, endsAt(50)}}, "reached"},
-		"expired":             {[][]change{{func(_ *snapshot, log *logState) { log.visible.Start = 10 }}}, "reached"},
-		"open transaction":    {[][]change{{committed(4, ""), func(_ *snapshot, log *logState) { log.visible.End = 4 }}}, "reached"},
-		"past the end":        {[][]change{{committed(11, "")}}, "waits: t[0]: the committed offset 11 is past"},
-		"past the former end": {[][]change{{committed(11, "")}, {committed(11, ""), endsAt(20)}}, "waits: t[0]: the committed offset 11 is past"},
-		"corrected":           {[][]change{{committed(11, "")}, {committed(11, "m"), endsAt(20)}}, "reached"},
-		"of a deleted topic":  {[][]change{{committed(10, former)}}, "waits: t[0]: the committed offset 10 belongs to a deleted topic"},
-		"no coordinator":      {[][]change{{done}, {func(s *snapshot, _ *logState) { s.commitsErr = kerr.NotCoordinator }}}, "waits: t[0]: cannot fetch"},
-		"no leader":           {[][]change{{}, {done, func(_ *snapshot, log *logState) { log.err = kerr.LeaderNotAvailable }}}, "waits: t[0]: cannot list"},
+		"committed":            {[][]change{{done}}, "reached"},
+		"one record short":     {[][]change{{committed(9, "")}}, "waits: t[0]: the group was at offset 9 of 10"},
+		"no commit":            {[][]change{{}}, "waits: t[0]: the group has no committed offset"},
+		"later records":        {[][]change{{}, {done, endsAt(50)}}, "reached"},
+		"expired":              {[][]change{{func(_ *snapshot, log *logState) { log.bounds.Start = 10 }}}, "reached"},
+		"open transaction":     {[][]change{{committed(4, ""), stableAt(4)}}, "waits: t[0]: the group was at offset 4 of 10 when last checked, and must wait for the transaction that is open since offset 4"},
+		"the next transaction": {[][]change{{stableAt(4)}, {committed(6, ""), stableAt(6)}}, "waits: t[0]: the group was at offset 6 of 10 when last checked, and must wait for the transaction that is open since offset 6"},
+		"a later transaction":  {[][]change{{stableAt(4)}, {done, endsAt(50), stableAt(10)}}, "reached"},
+		"past the end":         {[][]change{{committed(11, "")}}, "waits: t[0]: the committed offset 11 is past"},
+		"past the former end":  {[][]change{{committed(11, "")}, {committed(11, ""), endsAt(20)}}, "waits: t[0]: the committed offset 11 is past"},
+		"corrected":            {[][]change{{committed(11, "")}, {committed(11, "m"), endsAt(20)}}, "reached"},
+		"of a deleted topic":   {[][]change{{committed(10, former)}}, "waits: t[0]: the committed offset 10 belongs to a deleted topic"},
+		"no coordinator":       {[][]change{{done}, {func(s *snapshot, _ *logState) { s.commitsErr = kerr.NotCoordinator }}}, "waits: t[0]: cannot fetch"},
+		"no leader":            {[][]change{{}, {done, func(_ *snapshot, log *logState) { log.err = kerr.LeaderNotAvailable }}}, "waits: t[0]: cannot list"},
 
 		"not created yet":        {[][]change{{missing}, {missing}}, `waits: topic "t": UNKNOWN_TOPIC`},
 		"created later":          {[][]change{{missing}, {done}}, "reached"},
@@ -154,7 +160,7 @@ func TestGoalFollowsTheMembersOwnPartitions(t *testing.T) {
 func TestGoalQueriesOnlyThePartitionsThatMatter(t *testing.T) {
 	second, third := kgox.TP("t", 1), kgox.TP("t", 2)
 	s := snapshotWith(withTopic(topicState{id: topicID, partitions: 3}))
-	s.logs[second] = logState{visible: &kgox.Log{}}
+	s.logs[second] = logState{bounds: &kgox.Log{}}
 	s.logs[third] = logState{err: kerr.LeaderNotAvailable}
 	g := newTestGoal()
 	if err := g.observe(s, subscriber(nil)); err != nil {

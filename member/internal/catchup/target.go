@@ -23,8 +23,9 @@ var (
 type target struct {
 	id kgox.TopicPartition
 
-	listed bool     // the next two fields are set
+	listed bool     // the next three fields are set
 	log    kgox.Log // at the call
+	stable int64    // where an open transaction held back records when last checked; at least log.End if none did
 	epoch  int32    // the latest leader epoch in which the log still reached its end
 
 	pastEnd request.Commit // the last commit that was past the log's end; it stays invalid when the log grows
@@ -34,10 +35,13 @@ type target struct {
 // hasRecords reports whether the partition is known to have had records at the call.
 func (t *target) hasRecords() bool { return t.listed && t.log.Start < t.log.End }
 
-// hasWork reports whether the member knows of records before the end that it has yet to handle. If its log was
+// isHeldBack reports whether a transaction that was open at the call may still be open.
+func (t *target) isHeldBack() bool { return t.listed && t.stable < t.log.End }
+
+// hasWork reports whether the member knows of records before the end that it can handle now. If its log was
 // truncated, the high watermark is lower than the end.
 func (t *target) hasWork(own Owned) bool {
-	isBehind := own.Position < 0 || own.Position < min(t.log.End, own.HighWatermark)
+	isBehind := own.Position < 0 || own.Position < min(t.log.End, t.stable, own.HighWatermark)
 	return t.hasRecords() && isBehind && !own.MayBeDeleted
 }
 
@@ -48,10 +52,15 @@ func (t *target) lags(own Owned) bool {
 
 // observe applies a snapshot in which the topic has the given ID. It returns an error if the log has lost records.
 func (t *target) observe(s snapshot, topicID [16]byte) (lost error) {
-	if state := s.logs[t.id]; !t.listed && state.err == nil && state.visible != nil {
+	state := s.logs[t.id]
+	if !t.listed && state.err == nil && state.bounds != nil {
 		t.listed = true
-		t.log = *state.visible
+		t.log = *state.bounds
+		t.stable = t.log.End
 		t.epoch = state.epoch
+	}
+	if state.err == nil && state.stable != nil {
+		t.stable = *state.stable
 	}
 	if t.listed && !t.hasRecords() {
 		t.pending = nil
@@ -112,9 +121,17 @@ func (t *target) verifyCommit(s snapshot, topicID [16]byte) error {
 	case topicID != [16]byte{} && commit.Metadata.Contradicts(place):
 		return fmt.Errorf("the committed offset %d belongs to a deleted topic of the same name", commit.Offset)
 	case commit.Offset < t.log.End:
-		return fmt.Errorf("the group was at offset %d of %d when last checked", commit.Offset, t.log.End)
+		return fmt.Errorf("the group was at offset %d of %d when last checked%s", commit.Offset, t.log.End, t.explainTransaction(commit.Offset))
 	}
 	return nil
+}
+
+// explainTransaction returns a clause about the open transaction that an offset has yet to pass, or "".
+func (t *target) explainTransaction(offset int64) string {
+	if !t.isHeldBack() || offset > t.stable {
+		return ""
+	}
+	return fmt.Sprintf(", and must wait for the transaction that is open since offset %d", t.stable)
 }
 
 func (t *target) name() string { return fmt.Sprintf("%s[%d]", t.id.Topic, t.id.Partition) }

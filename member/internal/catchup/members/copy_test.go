@@ -72,9 +72,11 @@ func (w *world) config() member.Config {
 		cfg.Topics = []string{"^orders"}
 		cfg.Client = append(cfg.Client, kgo.ConsumeRegex())
 	}
+	isolation := kgo.ReadUncommitted()
 	if w.job.ReadCommitted {
-		cfg.Client = append(cfg.Client, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+		isolation = kgo.ReadCommitted()
 	}
+	cfg.Client = append(cfg.Client, kgo.FetchIsolationLevel(isolation))
 	if w.job.Log == startAtEnd {
 		cfg.Client = append(cfg.Client, kgo.ConsumeStartOffset(kgo.NewOffset().AtEnd()))
 	}

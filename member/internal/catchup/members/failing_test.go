@@ -3,6 +3,7 @@ package members
 import (
 	"context"
 	"errors"
+	"fmt"
 	"regexp"
 	"testing"
 	"time"
@@ -223,6 +224,34 @@ func TestCaughtUpNamesWhatItCouldNotSee(t *testing.T) {
 		wantError(t, err, `topic "orders.other": UNKNOWN_TOPIC_OR_PARTITION`)
 		wantError(t, err, `orders\[0\]: this member has no position yet \(Run is not running\)`)
 		wantError(t, err, `orders\[1\]: cannot list its offsets: broker \d: LEADER_NOT_AVAILABLE`)
+	})
+}
+
+func TestCaughtUpWaitsForTheTransactionsThatWereOpenAtTheCall(t *testing.T) {
+	inPlainJob(t, each, func(t *testing.T, w *world) {
+		tp := kgox.TP(topic, 0)
+		openAt := w.ends()[tp]
+		producer := w.begin(tp, false)
+		w.owe(w.write(w.client, tp, "held back", 3))
+		copies := []*process{w.newProcess(nil), w.newProcess(nil)} // only one owns the partition
+		for _, p := range copies {
+			p.run()
+		}
+		time.Sleep(time.Minute)
+		for _, p := range copies {
+			wantError(t, waitFor(p, 3*time.Second), fmt.Sprintf(`orders\[0\]: .*transaction .*open .*offset %d`, openAt))
+		}
+
+		result := make(chan error, 1)
+		go func() { result <- waitFor(copies[0], time.Minute) }()
+		time.Sleep(5 * time.Second)
+		w.write(w.client, tp, "later", 1)
+		later := w.newClient(kgo.TransactionalID("later"), kgo.TransactionTimeout(10*time.Minute))
+		w.must(later.BeginTransaction())
+		w.write(later, tp, "still open", 1)
+		w.must(producer.EndTransaction(t.Context(), kgo.TryAbort))
+		w.must(<-result)
+		w.must(w.waiting())
 	})
 }
 

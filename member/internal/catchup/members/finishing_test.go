@@ -231,6 +231,7 @@ func finishJob(w *world, e event) {
 	if w.job.Live {
 		traffic.Go(func() { w.sendTraffic(ctx) })
 	}
+	traffic.Go(func() { w.endTransactions(ctx) })
 
 	var obstructed atomic.Bool
 	obstructed.Store(e.end != nil)

@@ -20,7 +20,7 @@ const (
 	plainLog        logKind = "plain"
 	resumed         logKind = "resumed"
 	transactions    logKind = "a tail of markers and aborted records"
-	openTransaction logKind = "an open transaction"
+	openTransaction logKind = "records after an open transaction"
 	compactedTail   logKind = "a compacted tail"
 	expired         logKind = "expired"
 	startAtEnd      logKind = "a start at the end"

@@ -19,6 +19,7 @@ import (
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/xtime"
 )
 
 // A world is the cluster of one job. It knows which records wait.
@@ -29,6 +30,8 @@ type world struct {
 	cluster *kafkatest.Cluster
 	client  *kgo.Client
 	topics  []string // of the subscription
+
+	open map[*kgo.Client]kgo.TransactionEndTry // the producers of open transactions, and how those will end
 
 	rewinds bool // Start is slow, and returns offset 0
 	failing bool // the handler fails on each record, and the partition or member stops
@@ -46,6 +49,7 @@ func newWorld(t *testing.T, r *rand.Rand, j job) *world {
 		return nil, nil, false
 	})
 	w.client = w.newClient()
+	w.open = make(map[*kgo.Client]kgo.TransactionEndTry)
 	w.must(w.cluster.CreateTopic(deadTopic, 1, nil))
 	w.must(w.cluster.CreateTopic(outTopic, 1, nil))
 	return w
@@ -134,7 +138,9 @@ func (w *world) fillPartition(tp kgox.TopicPartition, size int) {
 		commits := w.r.IntN(2) == 0
 		w.must(w.begin(tp, commits).EndTransaction(context.Background(), kgo.TransactionEndTry(commits)))
 	case openTransaction:
-		w.begin(tp, false)
+		commits := w.r.IntN(2) == 0
+		w.open[w.begin(tp, commits)] = kgo.TransactionEndTry(commits)
+		w.owe(w.write(w.client, tp, "held back", pick(w.r, 0, 3)))
 	case compactedTail:
 		tombstone := &kgo.Record{Topic: tp.Topic, Partition: tp.Partition, Key: []byte("deleted")}
 		w.must(w.client.ProduceSync(context.Background(), tombstone).FirstErr())
@@ -153,6 +159,18 @@ func (w *world) begin(tp kgox.TopicPartition, willCommit bool) *kgo.Client {
 		w.owe(records)
 	}
 	return producer
+}
+
+// endTransactions ends the open transactions after the last obstacle, unless the job is over by then.
+func (w *world) endTransactions(ctx context.Context) {
+	if !xtime.Sleep(ctx, 2*obstacleTime) {
+		return
+	}
+	for producer, end := range w.open {
+		if err := producer.EndTransaction(ctx, end); err != nil && ctx.Err() == nil {
+			w.t.Error(err)
+		}
+	}
 }
 
 func (w *world) commit(tp kgox.TopicPartition, offset int64, metadata string) {
@@ -250,17 +268,13 @@ func (w *world) waiting() error {
 	return nil
 }
 
-// ends returns the ends of the partitions that are not empty, at the job's isolation level.
+// ends returns the high watermarks of the partitions that are not empty.
 func (w *world) ends() map[kgox.TopicPartition]int64 {
 	ends := make(map[kgox.TopicPartition]int64)
 	for _, name := range []string{topic, otherTopic} {
 		for _, p := range w.cluster.PartitionInfos(name) {
-			end := p.HighWatermark
-			if w.job.ReadCommitted {
-				end = p.LastStableOffset
-			}
-			if p.LogStartOffset < end {
-				ends[kgox.TP(name, p.Partition)] = end
+			if p.LogStartOffset < p.HighWatermark {
+				ends[kgox.TP(name, p.Partition)] = p.HighWatermark
 			}
 		}
 	}
