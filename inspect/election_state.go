@@ -43,6 +43,7 @@ const maxReplicas = 1000
 // reports unclean elections as disabled, and warns with [CodeUnsupported].
 func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster], error) {
 	answer := newAnswer[predict.Cluster]()
+	ctx, lookups := rpc.TrackLookups(ctx)
 	metadata, err := in.cluster.Metadata(ctx, []string{rpc.OffsetsTopicName})
 	if err != nil {
 		return answer.fail(problem.UnreachableCluster(in.client, err))
@@ -54,6 +55,7 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 	}
 	cluster, omitted := decideElectionState(facts)
 	answer.Data = cluster
+	answer.warn(lookups.Warnings()...)
 	answer.missing(electionErrors(facts, omitted)...)
 	answer.warn(electionWarnings(facts, omitted)...)
 	if in.cluster.SkipsTopicConfigs() {

@@ -29,19 +29,22 @@ import (
 // returned along with the other offsets.
 func List(ctx context.Context, client *kgo.Client, timestamp int64, topics ...string) (kadm.ListedOffsets, error) {
 	return exchange.Await(ctx, func() (kadm.ListedOffsets, error) {
-		details, err := kadm.NewClient(client).ListTopics(ctx, topics...)
+		metadata, err := rpc.New(client).Metadata(ctx, topics)
 		if err != nil {
 			return nil, err
 		}
 		l := &lister{client: client, listed: kadm.ListedOffsets{}}
 		byLeader := map[int32][]rpc.PartitionID{}
-		for _, topic := range details {
-			if topic.Err != nil {
-				l.add(kadm.ListedOffset{Topic: topic.Topic, Partition: -1, Err: topic.Err})
+		for _, topic := range metadata.Topics {
+			if topic.Topic == nil {
+				continue
+			}
+			if err := kerr.ErrorForCode(topic.ErrorCode); err != nil {
+				l.add(kadm.ListedOffset{Topic: *topic.Topic, Partition: -1, Err: err})
 				continue
 			}
 			for _, p := range topic.Partitions {
-				byLeader[p.Leader] = append(byLeader[p.Leader], topicpart.Of(p.Topic, p.Partition))
+				byLeader[p.Leader] = append(byLeader[p.Leader], topicpart.Of(*topic.Topic, p.Partition))
 			}
 		}
 		rpc.EachNode(wire.SortedKeys(byLeader), func(leader int32) {
