@@ -72,9 +72,6 @@ var (
 //   - It cannot see a rewind in a partition that this member does not own yet.
 //   - It waits for a later transaction if aborted or compacted records directly
 //     precede it, because the member commits past those only with the next record.
-//   - A partition that has no valid commit and starts after its last record can also
-//     need another record. That happens with kgo.LookbackOffset, or if its leader
-//     was unavailable shortly before the assignment.
 //
 // # Requests
 //

@@ -78,25 +78,28 @@ func TestGoalJudgesSnapshots(t *testing.T) {
 	missing := withTopic(topicState{err: kerr.UnknownTopicOrPartition})
 	recreated := withTopic(topicState{id: [16]byte{2}, partitions: 1})
 	regrown := inEpoch(4, &kgo.EpochOffset{Epoch: 3, Offset: 7})
+	elected := inEpoch(4, &kgo.EpochOffset{Epoch: 3, Offset: 10})
 	former := memberbytes.OffsetMetadata("m").WithTopicID(memberbytes.TopicOffset{Cluster: "c", TopicID: [16]byte{2}, Offset: 10})
 	for name, c := range map[string]struct {
 		snapshots [][]change
 		want      string // "reached", or the start of "waits: " or "fails: " with a reason
 	}{
-		"committed":            {[][]change{{done}}, "reached"},
-		"one record short":     {[][]change{{committed(9, "")}}, "waits: t[0]: the group was at offset 9 of 10"},
-		"no commit":            {[][]change{{}}, "waits: t[0]: the group has no committed offset"},
-		"later records":        {[][]change{{}, {done, endsAt(50)}}, "reached"},
-		"expired":              {[][]change{{func(_ *snapshot, log *logState) { log.bounds.Start = 10 }}}, "reached"},
-		"open transaction":     {[][]change{{committed(4, ""), stableAt(4)}}, "waits: t[0]: the group was at offset 4 of 10 when last checked, and must wait for the transaction that is open since offset 4"},
-		"the next transaction": {[][]change{{stableAt(4)}, {committed(6, ""), stableAt(6)}}, "waits: t[0]: the group was at offset 6 of 10 when last checked, and must wait for the transaction that is open since offset 6"},
-		"a later transaction":  {[][]change{{stableAt(4)}, {done, endsAt(50), stableAt(10)}}, "reached"},
-		"past the end":         {[][]change{{committed(11, "")}}, "waits: t[0]: the committed offset 11 is past"},
-		"past the former end":  {[][]change{{committed(11, "")}, {committed(11, ""), endsAt(20)}}, "waits: t[0]: the committed offset 11 is past"},
-		"corrected":            {[][]change{{committed(11, "")}, {committed(11, "m"), endsAt(20)}}, "reached"},
-		"of a deleted topic":   {[][]change{{committed(10, former)}}, "waits: t[0]: the committed offset 10 belongs to a deleted topic"},
-		"no coordinator":       {[][]change{{done}, {func(s *snapshot, _ *logState) { s.commitsErr = kerr.NotCoordinator }}}, "waits: t[0]: cannot fetch"},
-		"no leader":            {[][]change{{}, {done, func(_ *snapshot, log *logState) { log.err = kerr.LeaderNotAvailable }}}, "waits: t[0]: cannot list"},
+		"committed":                  {[][]change{{done}}, "reached"},
+		"one record short":           {[][]change{{committed(9, "")}}, "waits: t[0]: the group was at offset 9 of 10"},
+		"no commit":                  {[][]change{{}}, "waits: t[0]: the group has no committed offset"},
+		"later records":              {[][]change{{}, {done, endsAt(50)}}, "reached"},
+		"expired":                    {[][]change{{func(_ *snapshot, log *logState) { log.bounds.Start = 10 }}}, "reached"},
+		"open transaction":           {[][]change{{committed(4, ""), stableAt(4)}}, "waits: t[0]: the group was at offset 4 of 10 when last checked, and must wait for the transaction that is open since offset 4"},
+		"the next transaction":       {[][]change{{stableAt(4)}, {committed(6, ""), stableAt(6)}}, "waits: t[0]: the group was at offset 6 of 10 when last checked, and must wait for the transaction that is open since offset 6"},
+		"a later transaction":        {[][]change{{stableAt(4)}, {done, endsAt(50), stableAt(10)}}, "reached"},
+		"past the end":               {[][]change{{committed(11, "")}}, "waits: t[0]: the committed offset 11 is past"},
+		"past the former end":        {[][]change{{committed(11, "")}, {committed(11, ""), endsAt(20)}}, "waits: t[0]: the committed offset 11 is past"},
+		"past a former leader's end": {[][]change{{committed(20, "")}, {committed(20, ""), endsAt(20), elected}, {committed(20, ""), endsAt(20), elected}}, "reached"},
+		"before its successor's end": {[][]change{{committed(20, "")}, {committed(20, ""), endsAt(30), elected}, {committed(20, ""), endsAt(30), elected}}, "waits: t[0]: the group was at offset 20 of 30"},
+		"corrected":                  {[][]change{{committed(11, "")}, {committed(11, "m"), endsAt(20)}}, "reached"},
+		"of a deleted topic":         {[][]change{{committed(10, former)}}, "waits: t[0]: the committed offset 10 belongs to a deleted topic"},
+		"no coordinator":             {[][]change{{done}, {func(s *snapshot, _ *logState) { s.commitsErr = kerr.NotCoordinator }}}, "waits: t[0]: cannot fetch"},
+		"no leader":                  {[][]change{{}, {done, func(_ *snapshot, log *logState) { log.err = kerr.LeaderNotAvailable }}}, "waits: t[0]: cannot list"},
 
 		"not created yet":        {[][]change{{missing}, {missing}}, `waits: topic "t": UNKNOWN_TOPIC`},
 		"created later":          {[][]change{{missing}, {done}}, "reached"},

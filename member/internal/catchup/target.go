@@ -28,7 +28,7 @@ type target struct {
 	stable int64    // where an open transaction held back records when last checked; at least log.End if none did
 	epoch  int32    // the latest leader epoch in which the log still reached its end
 
-	pastEnd request.Commit // the last commit that was past the log's end; it stays invalid when the log grows
+	pastEnd request.Commit // the last commit that was past the log's end; it stays invalid when the log grows in that epoch
 	pending error          // why the latest snapshot does not show the end as committed; nil if it does
 }
 
@@ -71,9 +71,13 @@ func (t *target) observe(s snapshot, topicID [16]byte) (lost error) {
 		return nil
 	}
 
+	epoch := t.epoch
 	t.pending = t.verifyLog(s)
 	if errors.Is(t.pending, errTruncated) {
 		return fmt.Errorf("%s: %w", t.name(), t.pending)
+	}
+	if t.pending == nil && t.epoch > epoch && t.pastEnd != (request.Commit{}) {
+		*t = target{id: t.id, pending: errNewLeader} // the end may have been a former leader's, so list it again
 	}
 	if t.pending == nil {
 		t.pending = t.verifyCommit(s, topicID)

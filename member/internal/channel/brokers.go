@@ -131,7 +131,7 @@ func LeadersIn(metadata *kmsg.MetadataResponse) map[kgox.TopicPartition]Broker {
 }
 
 // Leaders groups partitions by their leader, and omits those without one. It uses kgo's metadata, unless
-// refresh is true, that lacks a partition, or a leader has failed to respond.
+// refresh is true, that lacks a partition, or a leader has failed to respond. It never goes back to an earlier epoch than kgo's.
 func (c *Channel) Leaders(ctx context.Context, parts []kgox.TopicPartition, refresh bool) map[Broker][]kgox.TopicPartition {
 	brokers := c.known()
 	ids := make(map[kgox.TopicPartition]int32, len(parts))
@@ -171,8 +171,16 @@ func (c *Channel) Leaders(ctx context.Context, parts []kgox.TopicPartition, refr
 	}
 	brokers = brokersIn(metadata)
 	for _, t := range metadata.Topics {
-		for i := 0; t.Topic != nil && i < len(t.Partitions); i++ {
-			ids[kgox.TP(*t.Topic, t.Partitions[i].Partition)] = t.Partitions[i].Leader
+		if t.Topic == nil {
+			continue
+		}
+		isSameTopic := t.TopicID == c.CachedTopicID(*t.Topic)
+		for _, p := range t.Partitions {
+			_, epoch, _ := c.client.PartitionLeader(*t.Topic, p.Partition)
+			isOutdated := isSameTopic && 0 <= p.LeaderEpoch && p.LeaderEpoch < epoch
+			if !isOutdated {
+				ids[kgox.TP(*t.Topic, p.Partition)] = p.Leader
+			}
 		}
 	}
 	leaders, _ = group()

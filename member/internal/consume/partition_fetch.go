@@ -20,6 +20,10 @@ import (
 func (p *partition) Verify(polled *kgo.FetchPartition, topicID [16]byte) (e events.Event, found bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.offsets.takeWithheld() && len(polled.Records) == 0 { // see fetch.Withheld
+		polled.Err = nil
+		polled.HighWatermark = p.fetch.End()
+	}
 	if len(polled.Records) > 0 && topicID != [16]byte{} {
 		p.offsets.setTopicID(cmp.Or(p.offsets.topicID, topicID))
 		if topicID != p.offsets.topicID { // the partition was assigned with outdated metadata

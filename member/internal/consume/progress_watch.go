@@ -2,6 +2,7 @@ package consume
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -48,14 +49,17 @@ type progressWatch struct {
 	cfg      *Config
 }
 
-// run samples all partitions until halted is closed.
+// run samples all partitions, and resolves their open starts, until halted is closed.
 func (w progressWatch) run(ctx context.Context, halted <-chan struct{}) {
 	ctx, cancel := context.WithCancel(ctx)
+	var retrying sync.WaitGroup
+	defer retrying.Wait()
 	defer cancel()
 	go func() {
 		<-halted
 		cancel()
 	}()
+	retrying.Go(func() { w.consumer.starts.retry(ctx) })
 	ticker := time.NewTicker(progressInterval)
 	defer ticker.Stop()
 	for {
@@ -75,6 +79,9 @@ func (w progressWatch) run(ctx context.Context, halted <-chan struct{}) {
 			if query != nil {
 				stale = append(stale, query)
 			}
+		}
+		if len(parts) > 0 && !w.consumer.AwaitsStartCommit() {
+			w.consumer.Settle()
 		}
 		if w.cfg.Meter != nil {
 			updateLoadStates(parts, w.cfg.Concurrency)

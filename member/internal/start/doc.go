@@ -6,6 +6,10 @@
 // before any record is handled, as Kafka's Java consumer does. Otherwise a member that
 // starts at the end would skip everything produced until its next start.
 //
-// Each request has a short timeout. What the brokers do not report in time is left to
-// kgo. All methods are safe for concurrent use.
+// Each request has a short timeout. What the brokers do not report in time is left to kgo,
+// and the caller tries again. kgo never gets "the end", which moves while a leader is down,
+// but the time of the assignment.
+//
+// An offset past the log's end counts as out of range only after several brokers were asked
+// for the leader. All methods are safe for concurrent use.
 package start

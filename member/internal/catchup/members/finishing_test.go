@@ -95,14 +95,14 @@ func obstacles() []event {
 			end: func(w *world, _ []*process) { w.atomically(topic, w.fill) },
 		},
 		{
-			name: "a partition is leaderless", adapt: withRecords, end: removeFault, hidesEnds: true,
+			name: "a partition is leaderless", end: removeFault, hidesEnds: true,
 			prepare: func(w *world) {
 				w.fill()
 				fault = w.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets, kmsg.Fetch}, Topic: topic, Partitions: []int32{0}, Err: kerr.LeaderNotAvailable, Count: -1})
 			},
 		},
 		{
-			name: "the partitions are paused, and their leaders move", adapt: withRecords,
+			name:  "the partitions are paused, and their leaders move",
 			begin: func(p *process) { p.PauseAll() },
 			end: func(w *world, all []*process) {
 				w.moveLeaders(math.MaxInt64)
@@ -134,10 +134,7 @@ func obstacles() []event {
 		{
 			name:      "the brokers are unreachable",
 			hidesEnds: true,
-			adapt: func(j *job) {
-				withRecords(j)
-				j.Live = false
-			},
+			adapt:     func(j *job) { j.Live = false },
 			prepare: func(w *world) {
 				w.fill()
 				w.cluster.Refuse()
@@ -181,13 +178,6 @@ func oneStatefulCopy(j *job) {
 func rewindToStart(w *world) {
 	w.rewinds = true
 	fillAndCommit(w)
-}
-
-// withRecords avoids a start at the end, which a member may fail to resolve in an outage; see the godoc.
-func withRecords(j *job) {
-	if j.Log == startAtEnd {
-		j.Log = plainLog
-	}
 }
 
 // fillAndCommit commits all records, although they are owed.
