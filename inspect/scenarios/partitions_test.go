@@ -139,7 +139,7 @@ func TestPartitionsThatAreOffline(t *testing.T) {
 
 func TestPartitionsOfABrokerWhosePagesDoNotEnd(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
-		fake := newFake(t)
+		fake := newFake(t, kfake.NumBrokers(1))
 		pages := 0
 		describePartitions(fake, func(resp *kmsg.DescribeTopicPartitionsResponse) {
 			pages++
@@ -267,8 +267,8 @@ func TestPartitionsComeInPages(t *testing.T) {
 				t.Errorf("topics %v with %d rows, want %v with %d", got, len(answer.Data), want, rows)
 			}
 		}
-		if got := pages.Hits(); got != 3+3+1 {
-			t.Errorf("got %d requests, want 7", got)
+		if got := pages.Hits(); got != 3*(3+3+1) {
+			t.Errorf("got %d requests, want 3 for each of 7 pages", got)
 		}
 	})
 }
@@ -280,7 +280,7 @@ func TestPartitionsOfPagesThatDoNotAdvance(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
-				fake := newFake(t, kfake.SeedTopics(1, "orders", "payments"))
+				fake := newFake(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "orders", "payments"))
 				for _, cursor := range next {
 					fake.ControlKey(int16(kmsg.DescribeTopicPartitions), func(req kmsg.Request) (kmsg.Response, error, bool) {
 						resp := req.ResponseKind().(*kmsg.DescribeTopicPartitionsResponse)

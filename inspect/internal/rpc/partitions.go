@@ -39,7 +39,7 @@ func (cluster *Cluster) Partitions(ctx context.Context, topics []string, each fu
 			start, _ := slices.BinarySearch(sorted, from.Topic)
 			sorted = sorted[start:]
 		}
-		resp, err := Any[*kmsg.DescribeTopicPartitionsResponse](ctx, cluster, func() kmsg.Request {
+		resp, err := newest[*kmsg.DescribeTopicPartitionsResponse](ctx, cluster, func() kmsg.Request {
 			return PartitionsRequest(sorted, from)
 		})
 		if err != nil {
