@@ -17,6 +17,7 @@
 //   - [Inspector.Brokers] lists the brokers.
 //   - [Inspector.Groups] returns groups with their members and leader. Finding the leader can be slow.
 //   - [Inspector.DescribeGroups] can skip that search, or add the lag; see [GroupDetails].
+//   - [Inspector.WaitCaughtUp] waits until a group has committed the records that its topics hold now.
 //   - [Inspector.Explain] diagnoses why a group keeps rebalancing or makes no progress.
 //   - [Inspector.Watch] streams elections and rebalances as they happen.
 //   - [Inspector.Predict] predicts the leaders after a broker fails.
@@ -26,6 +27,7 @@
 // Methods return an [Answer] and an error. The error is non-nil only if there is no result at all:
 // no broker responded, the context was done before the first response, or an argument is not a
 // valid name. In that case the error is a [Problem], and also appears first in [Answer.Errors].
+// The exception is [Inspector.WaitCaughtUp], which returns an error unless the group has caught up.
 //
 // Otherwise the Answer holds whatever could be read. [Answer.Errors] lists the requested data that
 // is missing, and [Answer.Warnings] lists caveats about the data that is present. An unknown field

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/groupkit/groupkit/internal/caughtup"
 	"github.com/groupkit/groupkit/member/internal/catchup"
 )
 
@@ -88,7 +89,8 @@ func (m *Member) WaitCaughtUp(ctx context.Context) error {
 
 func (m *Member) newCatchUp() *catchup.Watcher {
 	retries := m.cfg.retries()
-	cfg := catchup.Config{Channel: m.channel, Member: m.catchUpState, Obstacle: m.consumer.Obstacle}
+	cfg := catchup.Config{Channel: m.channel, Member: m.catchUpState}
+	cfg.Obstacle = m.consumer.Obstacle
 	cfg.IsAuxiliary = func(topic string) bool {
 		isListed := slices.Contains(m.listedTopics, topic) // it may be the user's only topic
 		return retries.IsAuxiliary(topic) && !isListed
@@ -101,10 +103,10 @@ func (m *Member) newCatchUp() *catchup.Watcher {
 
 // catchUpState implements catchup.Config.Member. It checks for a rebalance before and after it reads the partitions,
 // so that a member never seems to have joined without them.
-func (m *Member) catchUpState() catchup.Member {
+func (m *Member) catchUpState() caughtup.Member {
 	status := m.session.Status()
 	wasAssigning := m.assigning.Load()
-	state := catchup.Member{Topics: m.consumer.Topics(), Owned: m.consumer.Positions()}
+	state := caughtup.Member{Topics: m.consumer.Topics(), Owned: m.consumer.Positions()}
 	switch {
 	case !status.Joined:
 		state.NotJoined = withCause(errNotJoined, status.Err)

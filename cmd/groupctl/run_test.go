@@ -84,6 +84,7 @@ func TestJSONShapes(t *testing.T) {
 		"group-list":         {"group", "list", "--type", "classic", "--lag"},
 		"offsets-dump":       {"offsets", "dump", "workers"},
 		"group-explain":      {"group", "explain", "workers", "--for", "100ms", "--since", "1999-12-31T12:00:00Z"},
+		"group-wait":         {"group", "wait", "workers"},
 		"cluster-brokers":    {"cluster", "brokers"},
 		"cluster-controller": {"cluster", "controller"},
 		"topic-leaders":      {"topic", "leaders", "orders"},

@@ -102,12 +102,12 @@ func TestIsolatedBrokerCheckWaitsAtMostASecondForADeadBroker(t *testing.T) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
 			c, _ := clusterWithOrders(t, brokers, 0)
 			c.Hang(1)
-			// With a rate limit, the other requests go to the only broker that has been used.
 			client := c.NewClient(t, kgo.SeedBrokers(c.ListenAddrs()[0]))
 			began := time.Now()
 			ctx, _ := rpc.TrackLookups(t.Context())
 			cluster := rpc.New(client)
 			cluster.Limiter = rpc.NewLimiter(1000)
+			cluster.Limiter.Wait(ctx, 0, false) // the first request of each lookup then goes to this broker
 			for range 5 {
 				if found := cluster.Leaders(ctx, []string{"orders"}, nil); found.Err != nil {
 					t.Fatal(found.Err)

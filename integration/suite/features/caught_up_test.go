@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
@@ -214,5 +215,36 @@ func TestCaughtUpFailsIfItsTopicIsDeleted(t *testing.T) {
 	}
 	if err := <-result; err == nil || !strings.Contains(err.Error(), "was deleted during the wait") {
 		t.Errorf("got %v, want an error that names the deletion", err)
+	}
+}
+
+// A plain client does not commit past the marker and the aborted records that end the log.
+func TestCaughtUpGatesAPlainClientsGroup(t *testing.T) {
+	t.Parallel()
+	c := cluster.Shared(t)
+	groupctl := harness.BuildGroupctl(t, c)
+	topic, group := harness.NewTopic(t, c, 1), harness.UniqueName(t, "group")
+	producer := transactionalProducer(t, c, topic)
+	writeTransaction(t, producer, "committed", 5, kgo.TryCommit)
+	writeTransaction(t, producer, "aborted", 5, kgo.TryAbort)
+	awaitStableEnds(t, c, topic)
+	commit := func(offset int64) {
+		var offsets kadm.Offsets
+		offsets.AddOffset(topic, 0, offset, -1)
+		if err := harness.CommitOffsets(t.Context(), kadm.NewClient(producer), group, offsets); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	var state inspect.CatchUp
+	commit(4)
+	harness.Eventually(t, "the group is reported as behind", func() (bool, string) {
+		_, err := groupctl.TryJSON(t, 4, &state, "group", "wait", group, "--timeout", "3s")
+		return err == nil, fmt.Sprint(err)
+	})
+	commit(5)
+	groupctl.Run(t, 0, &state, "group", "wait", group)
+	if !state.CaughtUp || *state.Partitions[0].End != 12 {
+		t.Errorf("got %+v, want a group that has caught up with offset 12", state)
 	}
 }

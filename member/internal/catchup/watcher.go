@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/caughtup"
 	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/xsync"
@@ -19,33 +19,12 @@ const (
 	checkInterval = 250 * time.Millisecond
 )
 
-// A Member is a member's state at one moment.
-type Member struct {
-	NotJoined error    // why the member has no assignment; nil if it has one, even an empty one
-	Topics    []string // its subscription; not used with patterns
-	Owned     map[kgox.TopicPartition]Owned
-}
-
-// Owned is the state of a partition that the member owns. Unknown offsets are -1.
-type Owned struct {
-	Position      int64 // unknown while a handler's Start may still change it
-	Committed     int64
-	HighWatermark int64
-	MayBeDeleted  bool  // its leader does not return its end, or its topic has another ID
-	Stopped       error // why the member no longer consumes it, or nil
-}
-
 // Config configures a Watcher.
 type Config struct {
 	Channel *channel.Channel
-	// Patterns is nil unless the member uses kgo.ConsumeRegex.
-	Patterns []string
-	// IsAuxiliary reports whether a topic is for retries or replays.
-	IsAuxiliary func(topic string) bool
 	// Member returns the member's state, without sending a request.
-	Member func() Member
-	// Obstacle returns why an owned partition makes no progress, or nil.
-	Obstacle func(kgox.TopicPartition) error
+	Member func() caughtup.Member
+	caughtup.Config
 }
 
 // A Watcher serves the calls of one member. It is safe for concurrent use, and its lock is taken last.
@@ -61,8 +40,8 @@ type Watcher struct {
 
 // A pendingSnapshot is one that calls wait for.
 type pendingSnapshot struct {
-	query  query
-	result snapshot // set before done is closed
+	query  caughtup.Query
+	result caughtup.Snapshot // set before done is closed
 	done   chan struct{}
 }
 
@@ -95,14 +74,14 @@ func (w *Watcher) Run(ctx context.Context) {
 }
 
 // schedule adds q to the next snapshot.
-func (w *Watcher) schedule(q query) *pendingSnapshot {
+func (w *Watcher) schedule(q caughtup.Query) *pendingSnapshot {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.next == nil {
-		w.next = &pendingSnapshot{query: newQuery(), done: make(chan struct{})}
+		w.next = &pendingSnapshot{query: caughtup.NewQuery(), done: make(chan struct{})}
 		xsync.Signal(w.wanted)
 	}
-	w.next.query.add(q)
+	w.next.query.Add(q)
 	return w.next
 }
 
@@ -138,15 +117,15 @@ func (w *Watcher) await(ctx context.Context) error {
 	ticker := time.NewTicker(checkInterval)
 	defer ticker.Stop()
 
-	g := newGoal(&w.cfg, w.cfg.Member())
+	g := caughtup.NewGoal(&w.cfg.Config, w.cfg.Member())
 	var pending *pendingSnapshot
 	for ctx.Err() == nil && calls.Err() == nil {
 		m := w.cfg.Member()
-		if err := g.checkStopped(m); err != nil {
+		if err := g.CheckStopped(m); err != nil {
 			return err
 		}
-		if pending == nil && g.needsSnapshot(m) {
-			pending = w.schedule(g.query(m))
+		if pending == nil && g.NeedsSnapshot(m) {
+			pending = w.schedule(g.Query(m))
 		}
 		var taken <-chan struct{}
 		if pending != nil {
@@ -156,10 +135,10 @@ func (w *Watcher) await(ctx context.Context) error {
 		select {
 		case <-taken:
 			m = w.cfg.Member() // a rewind during the snapshot must count
-			if err := g.observe(pending.result, m); err != nil {
+			if err := g.Observe(pending.result, m); err != nil {
 				return err
 			}
-			if g.isReached(m) {
+			if g.IsReached(m) {
 				return nil
 			}
 			pending = nil
@@ -169,7 +148,7 @@ func (w *Watcher) await(ctx context.Context) error {
 		}
 	}
 	if err := ctx.Err(); err != nil { // first, because the same context often closes the member too
-		return g.explain(err, w.cfg.Member())
+		return g.Explain(err, w.cfg.Member())
 	}
 	return context.Cause(calls)
 }

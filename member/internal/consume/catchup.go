@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
+	"github.com/groupkit/groupkit/internal/caughtup"
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/blocked"
-	"github.com/groupkit/groupkit/member/internal/catchup"
 )
 
 var (
@@ -23,10 +23,10 @@ func (co *Consumer) IsHandlerContext(ctx context.Context) bool { return ctx.Valu
 // Topics returns the subscribed topics, including those for retries and replays.
 func (co *Consumer) Topics() []string { return co.fetcher.Topics() }
 
-// Positions returns catchup.Member.Owned.
-func (co *Consumer) Positions() map[kgox.TopicPartition]catchup.Owned {
+// Positions returns caughtup.Member.Owned.
+func (co *Consumer) Positions() map[kgox.TopicPartition]caughtup.Owned {
 	parts := co.list()
-	all := make(map[topicPartition]catchup.Owned, len(parts))
+	all := make(map[topicPartition]caughtup.Owned, len(parts))
 	latestIDs := make(map[string][16]byte) // after a refresh, each lookup copies the metadata of the whole topic
 	for _, p := range parts {
 		id, known := latestIDs[p.id.Topic]
@@ -40,11 +40,11 @@ func (co *Consumer) Positions() map[kgox.TopicPartition]catchup.Owned {
 }
 
 // forCatchUp returns the partition's state, given the latest known ID of its topic.
-func (p *partition) forCatchUp(latestID [16]byte) catchup.Owned {
+func (p *partition) forCatchUp(latestID [16]byte) caughtup.Owned {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	isReplaced := p.offsets.topicID != [16]byte{} && p.offsets.topicID != latestID
-	owned := catchup.Owned{
+	owned := caughtup.Owned{
 		Position:      -1,
 		Committed:     p.offsets.committed.Offset,
 		HighWatermark: p.fetch.End(),
@@ -63,7 +63,7 @@ func (p *partition) forCatchUp(latestID [16]byte) catchup.Owned {
 	return owned
 }
 
-// Obstacle implements catchup.Config.Obstacle.
+// Obstacle implements caughtup.Config.Obstacle.
 func (co *Consumer) Obstacle(tp kgox.TopicPartition) error {
 	p := co.lookup(tp)
 	if p == nil {

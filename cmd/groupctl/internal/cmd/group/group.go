@@ -1,5 +1,5 @@
 // Package group implements 'groupctl group': finding coordinators, describing, listing and diagnosing
-// groups, resetting offsets, and removing groups, offsets and members.
+// groups, waiting for them, resetting offsets, and removing groups, offsets and members.
 package group
 
 import (
@@ -16,6 +16,7 @@ func NewCommand(s *session.Session) *cobra.Command {
 		newDescribeCommand(s),
 		newListCommand(s),
 		newExplainCommand(s),
+		newWaitCommand(s),
 		newResetCommand(s),
 		newDeleteCommand(s),
 		newDeleteOffsetsCommand(s),

@@ -26,7 +26,7 @@ const (
 // which it requests from the brokers.
 func addCompletions(s *session.Session, root *cobra.Command) {
 	names := map[string]func(context.Context, *inspect.Inspector) []string{
-		"group describe": groupNames, "group explain": groupNames, "group coordinator": groupNames,
+		"group describe": groupNames, "group explain": groupNames, "group coordinator": groupNames, "group wait": groupNames,
 		"group reset": groupNames, "group delete": groupNames, "group delete-offsets": groupNames, "group remove-member": groupNames,
 		"offsets dump": groupNames, "plan": groupNames, "topic leaders": topicNames,
 		"dead-letters list": topicNames, "dead-letters show": topicNames, "dead-letters replay": topicNames,

@@ -1,4 +1,4 @@
-package catchup
+package caughtup
 
 import (
 	"context"
@@ -13,7 +13,6 @@ import (
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
-	"github.com/groupkit/groupkit/member/internal/request"
 )
 
 var (
@@ -25,58 +24,58 @@ func subscriber(owned map[kgox.TopicPartition]Owned) Member {
 	return Member{Topics: []string{"t", "retries"}, Owned: owned}
 }
 
-func newTestGoal() *goal {
-	return newGoal(&Config{
+func newTestGoal() *Goal {
+	return NewGoal(&Config{
 		IsAuxiliary: func(topic string) bool { return topic == "retries" },
 		Obstacle:    func(kgox.TopicPartition) error { return nil },
 	}, subscriber(nil))
 }
 
 // A change alters the snapshot of one partition, which has the offsets up to 10, is in epoch 3, and has no commit.
-type change func(*snapshot, *logState)
+type change func(*Snapshot, *LogState)
 
-func snapshotWith(changes ...change) snapshot {
-	s := snapshot{cluster: "c", topics: map[string]topicState{"t": {id: topicID, partitions: 1}}}
-	log := logState{highWatermark: 10, epoch: 3, bounds: &kgox.Log{End: 10}}
+func snapshotWith(changes ...change) Snapshot {
+	s := Snapshot{Cluster: "c", Topics: map[string]TopicState{"t": {ID: topicID, Partitions: 1}}}
+	log := LogState{HighWatermark: 10, Epoch: 3, Bounds: &kgox.Log{End: 10}}
 	for _, apply := range changes {
 		apply(&s, &log)
 	}
-	s.logs = map[kgox.TopicPartition]logState{first: log}
+	s.Logs = map[kgox.TopicPartition]LogState{first: log}
 	return s
 }
 
 func committed(offset int64, metadata memberbytes.OffsetMetadata) change {
-	return func(s *snapshot, _ *logState) {
-		s.commits = map[kgox.TopicPartition]request.Commit{first: {EpochOffset: kgo.EpochOffset{Offset: offset}, Metadata: metadata}}
+	return func(s *Snapshot, _ *LogState) {
+		s.Commits = map[kgox.TopicPartition]Commit{first: {EpochOffset: kgo.EpochOffset{Offset: offset}, Metadata: metadata}}
 	}
 }
 
 func endsAt(offset int64) change {
-	return func(_ *snapshot, log *logState) {
-		log.highWatermark = offset
-		log.bounds.End = offset
+	return func(_ *Snapshot, log *LogState) {
+		log.HighWatermark = offset
+		log.Bounds.End = offset
 	}
 }
 
 func stableAt(offset int64) change {
-	return func(_ *snapshot, log *logState) { log.stable = &offset }
+	return func(_ *Snapshot, log *LogState) { log.Stable = &offset }
 }
 
 func inEpoch(epoch int32, epochEnd *kgo.EpochOffset) change {
-	return func(_ *snapshot, log *logState) {
-		log.epoch = epoch
-		log.epochEnd = epochEnd
+	return func(_ *Snapshot, log *LogState) {
+		log.Epoch = epoch
+		log.EpochEnd = epochEnd
 	}
 }
 
-func withTopic(state topicState) change {
-	return func(s *snapshot, _ *logState) { s.topics["t"] = state }
+func withTopic(state TopicState) change {
+	return func(s *Snapshot, _ *LogState) { s.Topics["t"] = state }
 }
 
 func TestGoalJudgesSnapshots(t *testing.T) {
 	done := committed(10, "")
-	missing := withTopic(topicState{err: kerr.UnknownTopicOrPartition})
-	recreated := withTopic(topicState{id: [16]byte{2}, partitions: 1})
+	missing := withTopic(TopicState{Err: kerr.UnknownTopicOrPartition})
+	recreated := withTopic(TopicState{ID: [16]byte{2}, Partitions: 1})
 	regrown := inEpoch(4, &kgo.EpochOffset{Epoch: 3, Offset: 7})
 	elected := inEpoch(4, &kgo.EpochOffset{Epoch: 3, Offset: 10})
 	former := memberbytes.OffsetMetadata("m").WithTopicID(memberbytes.TopicOffset{Cluster: "c", TopicID: [16]byte{2}, Offset: 10})
@@ -88,7 +87,7 @@ func TestGoalJudgesSnapshots(t *testing.T) {
 		"one record short":           {[][]change{{committed(9, "")}}, "waits: t[0]: the group was at offset 9 of 10"},
 		"no commit":                  {[][]change{{}}, "waits: t[0]: the group has no committed offset"},
 		"later records":              {[][]change{{}, {done, endsAt(50)}}, "reached"},
-		"expired":                    {[][]change{{func(_ *snapshot, log *logState) { log.bounds.Start = 10 }}}, "reached"},
+		"expired":                    {[][]change{{func(_ *Snapshot, log *LogState) { log.Bounds.Start = 10 }}}, "reached"},
 		"open transaction":           {[][]change{{committed(4, ""), stableAt(4)}}, "waits: t[0]: the group was at offset 4 of 10 when last checked, and must wait for the transaction that is open since offset 4"},
 		"the next transaction":       {[][]change{{stableAt(4)}, {committed(6, ""), stableAt(6)}}, "waits: t[0]: the group was at offset 6 of 10 when last checked, and must wait for the transaction that is open since offset 6"},
 		"a later transaction":        {[][]change{{stableAt(4)}, {done, endsAt(50), stableAt(10)}}, "reached"},
@@ -98,8 +97,8 @@ func TestGoalJudgesSnapshots(t *testing.T) {
 		"before its successor's end": {[][]change{{committed(20, "")}, {committed(20, ""), endsAt(30), elected}, {committed(20, ""), endsAt(30), elected}}, "waits: t[0]: the group was at offset 20 of 30"},
 		"corrected":                  {[][]change{{committed(11, "")}, {committed(11, "m"), endsAt(20)}}, "reached"},
 		"of a deleted topic":         {[][]change{{committed(10, former)}}, "waits: t[0]: the committed offset 10 belongs to a deleted topic"},
-		"no coordinator":             {[][]change{{done}, {func(s *snapshot, _ *logState) { s.commitsErr = kerr.NotCoordinator }}}, "waits: t[0]: cannot fetch"},
-		"no leader":                  {[][]change{{}, {done, func(_ *snapshot, log *logState) { log.err = kerr.LeaderNotAvailable }}}, "waits: t[0]: cannot list"},
+		"no coordinator":             {[][]change{{done}, {func(s *Snapshot, _ *LogState) { s.CommitsErr = kerr.NotCoordinator }}}, "waits: t[0]: cannot fetch"},
+		"no leader":                  {[][]change{{}, {done, func(_ *Snapshot, log *LogState) { log.Err = kerr.LeaderNotAvailable }}}, "waits: t[0]: cannot list"},
 
 		"not created yet":        {[][]change{{missing}, {missing}}, `waits: topic "t": UNKNOWN_TOPIC`},
 		"created later":          {[][]change{{missing}, {done}}, "reached"},
@@ -119,13 +118,13 @@ func TestGoalJudgesSnapshots(t *testing.T) {
 		var err error
 		for _, changes := range c.snapshots {
 			if err == nil {
-				err = g.observe(snapshotWith(changes...), m)
+				err = g.Observe(snapshotWith(changes...), m)
 			}
 		}
-		got := g.explain(errors.New("waits"), m).Error()
+		got := g.Explain(errors.New("waits"), m).Error()
 		if err != nil {
 			got = "fails: " + err.Error()
-		} else if g.isReached(m) {
+		} else if g.IsReached(m) {
 			got = "reached"
 		}
 		if !strings.HasPrefix(got, c.want) {
@@ -150,10 +149,10 @@ func TestGoalFollowsTheMembersOwnPartitions(t *testing.T) {
 		"stopped at the end": {own: Owned{Position: 10, Committed: 9, HighWatermark: 50, Stopped: stop}, needsSnapshot: true},
 	} {
 		g, m := newTestGoal(), subscriber(map[kgox.TopicPartition]Owned{first: c.own})
-		if err := g.observe(snapshotWith(committed(10, "")), m); err != nil {
+		if err := g.Observe(snapshotWith(committed(10, "")), m); err != nil {
 			t.Fatal(err)
 		}
-		got := fmt.Sprint(g.isReached(m), g.needsSnapshot(m), errors.Is(g.checkStopped(m), stop))
+		got := fmt.Sprint(g.IsReached(m), g.NeedsSnapshot(m), errors.Is(g.CheckStopped(m), stop))
 		if want := fmt.Sprint(c.reached, c.needsSnapshot, c.fails); got != want {
 			t.Errorf("%s: got %s for reached, needs a snapshot and fails, want %s", name, got, want)
 		}
@@ -162,11 +161,11 @@ func TestGoalFollowsTheMembersOwnPartitions(t *testing.T) {
 
 func TestGoalQueriesOnlyThePartitionsThatMatter(t *testing.T) {
 	second, third := kgox.TP("t", 1), kgox.TP("t", 2)
-	s := snapshotWith(withTopic(topicState{id: topicID, partitions: 3}))
-	s.logs[second] = logState{bounds: &kgox.Log{}}
-	s.logs[third] = logState{err: kerr.LeaderNotAvailable}
+	s := snapshotWith(withTopic(TopicState{ID: topicID, Partitions: 3}))
+	s.Logs[second] = LogState{Bounds: &kgox.Log{}}
+	s.Logs[third] = LogState{Err: kerr.LeaderNotAvailable}
 	g := newTestGoal()
-	if err := g.observe(s, subscriber(nil)); err != nil {
+	if err := g.Observe(s, subscriber(nil)); err != nil {
 		t.Fatal(err)
 	}
 	for name, c := range map[string]struct {
@@ -176,7 +175,7 @@ func TestGoalQueriesOnlyThePartitionsThatMatter(t *testing.T) {
 		"with work":    {map[kgox.TopicPartition]Owned{first: {HighWatermark: 10}}, map[kgox.TopicPartition]int32{third: -1}},
 		"without work": {nil, map[kgox.TopicPartition]int32{first: 3, third: -1}},
 	} {
-		if got := g.query(subscriber(c.owned)).partitions; !maps.Equal(got, c.want) {
+		if got := g.Query(subscriber(c.owned)).Partitions; !maps.Equal(got, c.want) {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}
@@ -185,21 +184,21 @@ func TestGoalQueriesOnlyThePartitionsThatMatter(t *testing.T) {
 func TestGoalWaitsUntilTheMemberHasJoined(t *testing.T) {
 	g, m := newTestGoal(), subscriber(nil)
 	m.NotJoined = errors.New("not joined")
-	if err := g.observe(snapshotWith(committed(10, "")), m); err != nil || g.isReached(m) {
-		t.Errorf("got %v and reached: %t, want the goal to wait", err, g.isReached(m))
+	if err := g.Observe(snapshotWith(committed(10, "")), m); err != nil || g.IsReached(m) {
+		t.Errorf("got %v and reached: %t, want the goal to wait", err, g.IsReached(m))
 	}
 }
 
 func TestGoalNamesAFewPartitions(t *testing.T) {
 	g, m := newTestGoal(), subscriber(nil)
-	s := snapshotWith(withTopic(topicState{partitions: 1000}))
+	s := snapshotWith(withTopic(TopicState{Partitions: 1000}))
 	for number := range int32(1000) {
-		s.logs[kgox.TP("t", number)] = s.logs[first]
+		s.Logs[kgox.TP("t", number)] = s.Logs[first]
 	}
-	if err := g.observe(s, m); err != nil {
+	if err := g.Observe(s, m); err != nil {
 		t.Fatal(err)
 	}
-	if got := g.explain(context.Canceled, m).Error(); !strings.HasSuffix(got, "; and 990 more") {
+	if got := g.Explain(context.Canceled, m).Error(); !strings.HasSuffix(got, "; and 990 more") {
 		t.Errorf("got %q, want ten partitions and the number of the others", got)
 	}
 }

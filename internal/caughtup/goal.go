@@ -1,4 +1,4 @@
-package catchup
+package caughtup
 
 import (
 	"cmp"
@@ -16,8 +16,34 @@ import (
 // maxExplained is the number of topics and partitions that an error names.
 const maxExplained = 10
 
-// A goal is what one call waits for.
-type goal struct {
+// Config configures a Goal.
+type Config struct {
+	// Patterns is nil unless the member uses kgo.ConsumeRegex.
+	Patterns []string
+	// IsAuxiliary reports whether a topic is for retries or replays.
+	IsAuxiliary func(topic string) bool
+	// Obstacle returns why an owned partition makes no progress, or nil.
+	Obstacle func(kgox.TopicPartition) error
+}
+
+// A Member is a member's state at one moment. An observer outside the group sets only Topics.
+type Member struct {
+	NotJoined error    // why the member has no assignment; nil if it has one, even an empty one
+	Topics    []string // its subscription; not used with patterns
+	Owned     map[kgox.TopicPartition]Owned
+}
+
+// Owned is the state of a partition that the member owns. Unknown offsets are -1.
+type Owned struct {
+	Position      int64 // unknown while a handler's Start may still change it
+	Committed     int64
+	HighWatermark int64
+	MayBeDeleted  bool  // its leader does not return its end, or its topic has another ID
+	Stopped       error // why the member no longer consumes it, or nil
+}
+
+// A Goal is what one call waits for. It is not safe for concurrent use.
+type Goal struct {
 	cfg       *Config
 	topics    []*topicGoal // sorted by name
 	unmatched error        // why the patterns have yet to be matched; nil without patterns
@@ -34,8 +60,9 @@ type topicGoal struct {
 	unseen  error     // why the latest snapshot does not show it, or nil
 }
 
-func newGoal(cfg *Config, m Member) *goal {
-	g := &goal{cfg: cfg}
+// NewGoal returns a goal for the topics of m.
+func NewGoal(cfg *Config, m Member) *Goal {
+	g := &Goal{cfg: cfg}
 	if cfg.Patterns != nil {
 		g.unmatched = errNotSeenYet
 		return g
@@ -45,14 +72,14 @@ func newGoal(cfg *Config, m Member) *goal {
 	return g
 }
 
-func (g *goal) addTopics(names []string) {
+func (g *Goal) addTopics(names []string) {
 	for _, name := range names {
 		g.topics = append(g.topics, &topicGoal{name: name, unseen: errNotSeenYet})
 	}
 }
 
 // subscribed returns the topics that the member has not removed from its subscription.
-func (g *goal) subscribed(m Member) []*topicGoal {
+func (g *Goal) subscribed(m Member) []*topicGoal {
 	if g.cfg.Patterns != nil {
 		return g.topics
 	}
@@ -64,7 +91,7 @@ func (g *goal) subscribed(m Member) []*topicGoal {
 }
 
 // lagging yields the member's own partitions that have not committed their end.
-func (g *goal) lagging(m Member) iter.Seq2[*target, Owned] {
+func (g *Goal) lagging(m Member) iter.Seq2[*target, Owned] {
 	return func(yield func(*target, Owned) bool) {
 		for _, topic := range g.subscribed(m) {
 			for _, t := range topic.targets {
@@ -80,8 +107,8 @@ func (g *goal) lagging(m Member) iter.Seq2[*target, Owned] {
 	}
 }
 
-// checkStopped returns an error if the member has stopped a partition that lags.
-func (g *goal) checkStopped(m Member) error {
+// CheckStopped returns an error if the member has stopped a partition that lags.
+func (g *Goal) CheckStopped(m Member) error {
 	for t, own := range g.lagging(m) {
 		if own.Stopped != nil && own.Position < t.log.End {
 			return fmt.Errorf("the member has stopped %s before offset %d: %w", t.name(), t.log.End, own.Stopped)
@@ -90,11 +117,11 @@ func (g *goal) checkStopped(m Member) error {
 	return nil
 }
 
-// needsSnapshot reports whether the goal has anything to learn from the brokers.
-func (g *goal) needsSnapshot(m Member) bool { return !g.isListed(m) || g.needsVerdict(m) }
+// NeedsSnapshot reports whether the goal has anything to learn from the brokers.
+func (g *Goal) NeedsSnapshot(m Member) bool { return !g.isListed(m) || g.needsVerdict(m) }
 
 // needsVerdict reports whether a snapshot of all partitions could end the wait.
-func (g *goal) needsVerdict(m Member) bool {
+func (g *Goal) needsVerdict(m Member) bool {
 	if g.suspectsLoss {
 		return true
 	}
@@ -107,7 +134,7 @@ func (g *goal) needsVerdict(m Member) bool {
 }
 
 // isListed reports whether all partitions and their ends are known.
-func (g *goal) isListed(m Member) bool {
+func (g *Goal) isListed(m Member) bool {
 	for _, topic := range g.subscribed(m) {
 		isUnlisted := func(t *target) bool { return !t.listed }
 		if topic.targets == nil || slices.ContainsFunc(topic.targets, isUnlisted) {
@@ -117,33 +144,33 @@ func (g *goal) isListed(m Member) bool {
 	return g.unmatched == nil
 }
 
-// query returns what the next snapshot has to contain.
-func (g *goal) query(m Member) query {
-	q := newQuery()
-	q.matchPatterns = g.unmatched != nil
-	q.listBounds = !g.isListed(m)
-	q.listStable = q.listBounds
+// Query returns what the next snapshot has to contain.
+func (g *Goal) Query(m Member) Query {
+	q := NewQuery()
+	q.MatchPatterns = g.unmatched != nil
+	q.ListBounds = !g.isListed(m)
+	q.ListStable = q.ListBounds
 	needsVerdict := g.needsVerdict(m)
 	for _, topic := range g.subscribed(m) {
-		q.topics[topic.name] = namedPartitions
+		q.Topics[topic.name] = NamedPartitions
 		if topic.targets == nil {
-			q.topics[topic.name] = wholeTopic
+			q.Topics[topic.name] = WholeTopic
 		}
 		for _, t := range topic.targets {
 			switch {
 			case !t.listed:
-				q.partitions[t.id] = -1
+				q.Partitions[t.id] = -1
 			case t.hasRecords() && needsVerdict:
-				q.partitions[t.id] = t.epoch
-				q.listStable = q.listStable || t.isHeldBack()
+				q.Partitions[t.id] = t.epoch
+				q.ListStable = q.ListStable || t.isHeldBack()
 			}
 		}
 	}
 	return q
 }
 
-// observe applies a snapshot of the goal's query. It returns an error if records that the goal waits for are lost.
-func (g *goal) observe(s snapshot, m Member) error {
+// Observe applies a snapshot of the goal's query. It returns an error if records that the goal waits for are lost.
+func (g *Goal) Observe(s Snapshot, m Member) error {
 	if g.unmatched != nil {
 		g.match(s)
 	}
@@ -163,35 +190,35 @@ func (g *goal) observe(s snapshot, m Member) error {
 }
 
 // match adopts the topics that the patterns match, if there are any.
-func (g *goal) match(s snapshot) {
-	if len(s.matches) == 0 {
-		g.unmatched = cmp.Or(s.metadataErr, fmt.Errorf("no topic that the member may describe matches %q", g.cfg.Patterns))
+func (g *Goal) match(s Snapshot) {
+	if len(s.Matches) == 0 {
+		g.unmatched = cmp.Or(s.MetadataErr, fmt.Errorf("no topic that the member may describe matches %q", g.cfg.Patterns))
 		return
 	}
 	g.unmatched = nil
-	g.addTopics(s.matches)
+	g.addTopics(s.Matches)
 }
 
-func (topic *topicGoal) observe(s snapshot) (lost error) {
-	state, ok := s.topics[topic.name]
+func (topic *topicGoal) observe(s Snapshot) (lost error) {
+	state, ok := s.Topics[topic.name]
 	wasSeen := topic.targets != nil
-	bothHaveIDs := topic.id != [16]byte{} && state.id != [16]byte{}
+	bothHaveIDs := topic.id != [16]byte{} && state.ID != [16]byte{}
 	switch {
-	case wasSeen && errors.Is(state.err, kerr.UnknownTopicOrPartition):
-		topic.unseen = state.err
+	case wasSeen && errors.Is(state.Err, kerr.UnknownTopicOrPartition):
+		topic.unseen = state.Err
 		return fmt.Errorf("topic %q was deleted during the wait", topic.name)
-	case bothHaveIDs && state.id != topic.id:
+	case bothHaveIDs && state.ID != topic.id:
 		topic.unseen = kerr.InconsistentTopicID
 		return fmt.Errorf("topic %q was deleted and recreated during the wait", topic.name)
-	case !ok || state.err != nil || state.partitions == 0:
-		topic.unseen = cmp.Or(s.metadataErr, state.err, errNotSeenYet)
+	case !ok || state.Err != nil || state.Partitions == 0:
+		topic.unseen = cmp.Or(s.MetadataErr, state.Err, errNotSeenYet)
 		return nil
 	}
 
 	topic.unseen = nil
 	if !wasSeen {
-		topic.id = state.id
-		for number := range state.partitions {
+		topic.id = state.ID
+		for number := range state.Partitions {
 			topic.targets = append(topic.targets, &target{id: kgox.TP(topic.name, number)})
 		}
 	}
@@ -202,8 +229,8 @@ func (topic *topicGoal) observe(s snapshot) (lost error) {
 	return lost
 }
 
-// isReached reports whether the wait is over. Call it right after observe.
-func (g *goal) isReached(m Member) bool {
+// IsReached reports whether the wait is over. Call it right after Observe.
+func (g *Goal) IsReached(m Member) bool {
 	isPending := func(t *target) bool {
 		own, isOwned := m.Owned[t.id]
 		return t.pending != nil || (isOwned && t.lags(own))
@@ -216,9 +243,9 @@ func (g *goal) isReached(m Member) bool {
 	return g.unmatched == nil && m.NotJoined == nil
 }
 
-// explain adds to cause what the goal still waits for. The reasons are only text, because a request's timeout
+// Explain adds to cause what the goal still waits for. The reasons are only text, because a request's timeout
 // must not look like that of the caller.
-func (g *goal) explain(cause error, m Member) error {
+func (g *Goal) Explain(cause error, m Member) error {
 	var reasons []string
 	for _, err := range []error{m.NotJoined, g.unmatched} {
 		if err != nil {
@@ -253,7 +280,7 @@ func (g *goal) explain(cause error, m Member) error {
 	return fmt.Errorf("%w: %s", cause, strings.Join(reasons, "; "))
 }
 
-func (g *goal) explainOwn(t *target, own Owned) string {
+func (g *Goal) explainOwn(t *target, own Owned) string {
 	text := fmt.Sprintf("this member is at offset %d of %d", own.Position, t.log.End)
 	switch {
 	case own.Position < 0:

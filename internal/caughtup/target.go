@@ -1,4 +1,4 @@
-package catchup
+package caughtup
 
 import (
 	"cmp"
@@ -7,7 +7,6 @@ import (
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
-	"github.com/groupkit/groupkit/member/internal/request"
 )
 
 var (
@@ -16,8 +15,13 @@ var (
 	errNotChecked  = errors.New("the latest snapshot does not include the partition")
 	errNewLeader   = errors.New("its new leader has not confirmed that the log is intact")
 	errOldLeader   = errors.New("only a former leader has responded")
-	errUncommitted = errors.New("the group has no committed offset")
+	errUncommitted = behindError("the group has no committed offset")
 )
+
+// A behindError says why the group is known not to have committed a partition's end.
+type behindError string
+
+func (e behindError) Error() string { return string(e) }
 
 // A target is one partition of a goal.
 type target struct {
@@ -28,8 +32,8 @@ type target struct {
 	stable int64    // where an open transaction held back records when last checked; at least log.End if none did
 	epoch  int32    // the latest leader epoch in which the log still reached its end
 
-	pastEnd request.Commit // the last commit that was past the log's end; it stays invalid when the log grows in that epoch
-	pending error          // why the latest snapshot does not show the end as committed; nil if it does
+	pastEnd Commit // the last commit that was past the log's end; it stays invalid when the log grows in that epoch
+	pending error  // why the latest snapshot does not show the end as committed; nil if it does
 }
 
 // hasRecords reports whether the partition is known to have had records at the call.
@@ -51,22 +55,22 @@ func (t *target) lags(own Owned) bool {
 }
 
 // observe applies a snapshot in which the topic has the given ID. It returns an error if the log has lost records.
-func (t *target) observe(s snapshot, topicID [16]byte) (lost error) {
-	state := s.logs[t.id]
-	if !t.listed && state.err == nil && state.bounds != nil {
+func (t *target) observe(s Snapshot, topicID [16]byte) (lost error) {
+	state := s.Logs[t.id]
+	if !t.listed && state.Err == nil && state.Bounds != nil {
 		t.listed = true
-		t.log = *state.bounds
+		t.log = *state.Bounds
 		t.stable = t.log.End
-		t.epoch = state.epoch
+		t.epoch = state.Epoch
 	}
-	if state.err == nil && state.stable != nil {
-		t.stable = *state.stable
+	if state.Err == nil && state.Stable != nil {
+		t.stable = *state.Stable
 	}
 	if t.listed && !t.hasRecords() {
 		t.pending = nil
 		return nil
 	}
-	if _, isIncluded := s.logs[t.id]; !isIncluded {
+	if _, isIncluded := s.Logs[t.id]; !isIncluded {
 		t.pending = cmp.Or(t.pending, errNotChecked)
 		return nil
 	}
@@ -76,7 +80,7 @@ func (t *target) observe(s snapshot, topicID [16]byte) (lost error) {
 	if errors.Is(t.pending, errTruncated) {
 		return fmt.Errorf("%s: %w", t.name(), t.pending)
 	}
-	if t.pending == nil && t.epoch > epoch && t.pastEnd != (request.Commit{}) {
+	if t.pending == nil && t.epoch > epoch && t.pastEnd != (Commit{}) {
 		*t = target{id: t.id, pending: errNewLeader} // the end may have been a former leader's, so list it again
 	}
 	if t.pending == nil {
@@ -86,46 +90,50 @@ func (t *target) observe(s snapshot, topicID [16]byte) (lost error) {
 }
 
 // verifyLog returns nil if the snapshot shows that the log still has the listed offsets, apart from expired ones.
-func (t *target) verifyLog(s snapshot) error {
-	now := s.logs[t.id]
-	hasEpochs := now.epoch >= 0 && t.epoch >= 0
+func (t *target) verifyLog(s Snapshot) error {
+	now := s.Logs[t.id]
+	hasEpochs := now.Epoch >= 0 && t.epoch >= 0
 	switch {
-	case now.err != nil:
-		return fmt.Errorf("cannot list its offsets: %w", now.err)
+	case now.Err != nil:
+		return fmt.Errorf("cannot list its offsets: %w", now.Err)
 	case !t.listed:
 		return errNotSeenYet
-	case hasEpochs && now.epoch < t.epoch:
+	case hasEpochs && now.Epoch < t.epoch:
 		return errOldLeader
-	case now.highWatermark < t.log.End:
-		return fmt.Errorf("%w, from offset %d to %d", errTruncated, t.log.End, now.highWatermark)
-	case !hasEpochs || now.epoch == t.epoch:
+	case now.HighWatermark < t.log.End:
+		return fmt.Errorf("%w, from offset %d to %d", errTruncated, t.log.End, now.HighWatermark)
+	case !hasEpochs || now.Epoch == t.epoch:
 		return nil
-	case now.epochEnd == nil || now.epochEnd.Epoch != t.epoch:
+	case now.EpochEnd == nil || now.EpochEnd.Epoch != t.epoch:
 		return errNewLeader
-	case 0 <= now.epochEnd.Offset && now.epochEnd.Offset < t.log.End: // the log has grown again since
-		return fmt.Errorf("%w, from offset %d to %d", errTruncated, t.log.End, now.epochEnd.Offset)
+	case 0 <= now.EpochEnd.Offset && now.EpochEnd.Offset < t.log.End: // the log has grown again since
+		return fmt.Errorf("%w, from offset %d to %d", errTruncated, t.log.End, now.EpochEnd.Offset)
 	}
-	t.epoch = now.epoch
+	t.epoch = now.Epoch
 	return nil
 }
 
 // verifyCommit returns nil if the snapshot has a valid commit at or past the end.
-func (t *target) verifyCommit(s snapshot, topicID [16]byte) error {
-	commit, ok := s.commits[t.id]
-	if err := cmp.Or(s.commitsErr, commit.Err); err != nil {
+func (t *target) verifyCommit(s Snapshot, topicID [16]byte) error {
+	commit, ok := s.Commits[t.id]
+	if err := cmp.Or(s.CommitsErr, commit.Err); err != nil {
 		return fmt.Errorf("cannot fetch the committed offset: %w", err)
 	}
-	place := memberbytes.TopicOffset{Cluster: s.cluster, TopicID: topicID, Offset: commit.Offset}
-	switch highWatermark := s.logs[t.id].highWatermark; {
-	case !ok || commit.Offset < 0:
+	place := memberbytes.TopicOffset{Cluster: s.Cluster, TopicID: topicID, Offset: commit.Offset}
+	log := s.Logs[t.id]
+	isCommitted := ok && commit.Offset >= 0
+	switch {
+	case !isCommitted && log.HasOnlySkipped:
+		return nil
+	case !isCommitted:
 		return errUncommitted
-	case commit.Offset > highWatermark || commit == t.pastEnd:
+	case commit.Offset > log.HighWatermark || commit == t.pastEnd:
 		t.pastEnd = commit
 		return fmt.Errorf("the committed offset %d is past the log's end at %d", commit.Offset, t.log.End)
 	case topicID != [16]byte{} && commit.Metadata.Contradicts(place):
-		return fmt.Errorf("the committed offset %d belongs to a deleted topic of the same name", commit.Offset)
-	case commit.Offset < t.log.End:
-		return fmt.Errorf("the group was at offset %d of %d when last checked%s", commit.Offset, t.log.End, t.explainTransaction(commit.Offset))
+		return behindError(fmt.Sprintf("the committed offset %d belongs to a deleted topic of the same name", commit.Offset))
+	case commit.Offset < t.log.End && !log.HasOnlySkipped:
+		return behindError(fmt.Sprintf("the group was at offset %d of %d when last checked%s", commit.Offset, t.log.End, t.explainTransaction(commit.Offset)))
 	}
 	return nil
 }
