@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/act"
@@ -95,6 +96,33 @@ func TestIsolatedBrokerIsOverruledAndNamed(t *testing.T) {
 			})
 		}
 	}
+}
+
+// On Kafka, the healthy broker does not list the fenced one, but the client keeps using it as a seed.
+func TestIsolatedBrokerIsOverruledAsASeed(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		c, _ := clusterWithOrders(t, 2, 0)
+		c.Isolate(t, 0)
+		healthy, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), c.NewClient(t).Broker(1))
+		if err != nil {
+			t.Fatal(err)
+		}
+		healthy.Brokers = slices.DeleteFunc(healthy.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == 0 })
+		c.ControlKey(kmsg.Metadata.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			c.KeepControl()
+			resp := *healthy
+			resp.Version = req.GetVersion()
+			return &resp, nil, c.CurrentNode() == 1
+		})
+
+		in := inspect.New(c.NewClient(t))
+		for range 20 {
+			answer, err := in.Partitions(t.Context(), "orders")
+			if err != nil || *answer.Data[0].Leader != 1 {
+				t.Fatalf("got %+v and %v, want the leader 1", answer.Data, err)
+			}
+		}
+	})
 }
 
 func TestIsolatedBrokerCheckWaitsAtMostASecondForADeadBroker(t *testing.T) {

@@ -55,7 +55,8 @@ func TestSurveyReplacesBrokersThatFailOrHang(t *testing.T) {
 		responses int
 		took      time.Duration
 	}{
-		"one broker":    {"r", nil, 0, 0},
+		"one broker":    {"r", []int32{0}, 1, 0},
+		"no broker":     {"", nil, 0, 0},
 		"healthy":       {"rrrr", []int32{0, 1}, 2, 0},
 		"two racks":     {"rrrR", []int32{0, 3}, 2, 0},
 		"one fails":     {"frrr", []int32{0, 1, 2}, 2, 0},

@@ -17,6 +17,8 @@ import (
 
 // Lookups is what the leader lookups of one call have learned about the brokers. It is safe for concurrent use.
 type Lookups struct {
+	isTracked bool // the call reads Warnings
+
 	mu       sync.Mutex
 	silent   []int32 // they are not asked again, so that they delay the call only once
 	outdated []problem.Problem
@@ -24,9 +26,10 @@ type Lookups struct {
 
 type lookupsKey struct{}
 
-// TrackLookups returns a context whose leader lookups share their findings.
+// TrackLookups returns a context whose leader lookups share their findings. If it is the first context that the
+// client is used with, its first lookup connects to all brokers.
 func TrackLookups(ctx context.Context) (context.Context, *Lookups) {
-	lookups := new(Lookups)
+	lookups := &Lookups{isTracked: true}
 	return context.WithValue(ctx, lookupsKey{}, lookups), lookups
 }
 
@@ -59,7 +62,7 @@ func (l *Lookups) withoutSilent(brokers []kmsg.MetadataResponseBroker) []kmsg.Me
 // findOutdated asks all brokers for a topic whose leaders they disagreed on, and notes those that are still behind the
 // newest response. The others had only not heard of a recent election.
 func (l *Lookups) findOutdated(ctx context.Context, cluster *Cluster, topic string, newest kmsg.Response) {
-	if lookupsOf(ctx) != l || len(l.Warnings()) > 0 {
+	if !l.isTracked || len(l.Warnings()) > 0 {
 		return
 	}
 	ctx, cancelStep := Step(ctx, Third)

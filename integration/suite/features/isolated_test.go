@@ -109,7 +109,7 @@ func TestIsolatedBrokerIsNotBelieved(t *testing.T) {
 		r := harness.StartRunner(t, c, group, topic, log, func(cfg *member.Config) { cfg.Client = append(cfg.Client, isolated) })
 		ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 		must(r.WaitCaughtUp(ctx))
-		if gaps := r.Events.All(member.EventOutOfRange); log.Distinct() != 50 || len(gaps) > 0 {
+		if gaps := r.All(member.EventOutOfRange); log.Distinct() != 50 || len(gaps) > 0 {
 			t.Errorf("got %d records and the events %v, want 50 records and no gap", log.Distinct(), gaps)
 		}
 		_, err := inspect.New(harness.NewClient(t, c, isolated)).WaitCaughtUp(ctx, group, nil)

@@ -35,8 +35,11 @@ func (c *Channel) CurrentMetadata(ctx context.Context, req *kmsg.MetadataRequest
 
 // witnesses orders brokers like the candidates of Request, which keeps the connections few.
 func (c *Channel) witnesses(brokers []kmsg.MetadataResponseBroker) []kmsg.MetadataResponseBroker {
+	if len(brokers) < leaders.Witnesses { // the only broker has just responded
+		return nil
+	}
 	c.mu.Lock()
-	offset := c.offset % max(len(brokers), 1)
+	offset := c.offset % len(brokers)
 	c.mu.Unlock()
 	return slices.Concat(brokers[offset:], brokers[:offset])
 }
