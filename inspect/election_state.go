@@ -52,6 +52,7 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 // electionState leaves the problems with topic configs to the caller.
 func (in *Inspector) electionState(ctx context.Context) (Answer[predict.Cluster], *electionFacts, error) {
 	answer := newAnswer[predict.Cluster]()
+	ctx, lookups := rpc.TrackLookups(ctx)
 	metadata, err := in.cluster.Metadata(ctx, []string{rpc.OffsetsTopicName})
 	if err != nil {
 		answer, err = answer.fail(problem.UnreachableCluster(in.client, err))
@@ -65,6 +66,7 @@ func (in *Inspector) electionState(ctx context.Context) (Answer[predict.Cluster]
 	}
 	cluster, omitted := decideElectionState(facts)
 	answer.Data = cluster
+	answer.warn(lookups.Warnings()...)
 	answer.missing(electionErrors(facts, omitted)...)
 	answer.warn(electionWarnings(facts, omitted)...)
 	return answer, facts, nil
