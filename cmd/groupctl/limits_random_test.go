@@ -49,7 +49,7 @@ func (c lagCheck) isExceededBy(lag int64, age time.Duration) bool {
 }
 
 func TestLimitsOnGeneratedGroups(t *testing.T) {
-	var caught, caughtUp, corrected int
+	var caught, caughtUp, unknown int
 	for r := range randomtest.Cases(t, randomtest.Size(60, 300)) {
 		g := drawGroup(r)
 		checks := drawChecks(r)
@@ -70,10 +70,10 @@ func TestLimitsOnGeneratedGroups(t *testing.T) {
 					strict.wantCode(exit.OK)
 					caughtUp++
 				}
-				want := g.releasedCode(check)
+				want := g.lenientCode(check)
 				if !check.isList && want == exit.OK && g.Reported != "Stable" && len(g.knownPartitions()) == 0 {
 					want = exit.Partial
-					corrected++
+					unknown++
 				}
 				lenient.wantCode(want)
 				if lenient.code == exit.OK {
@@ -90,7 +90,7 @@ func TestLimitsOnGeneratedGroups(t *testing.T) {
 	}
 	randomtest.Showed(t, "an excess that only a strict check catches", caught, 10)
 	randomtest.Showed(t, "a group that has caught up", caughtUp, 10)
-	randomtest.Showed(t, "a group without known partitions", corrected, 5)
+	randomtest.Showed(t, "a group without known partitions", unknown, 5)
 }
 
 // checkListOfTopic checks that --topic does not drop a group that has too much lag in that topic, unless the
@@ -181,8 +181,8 @@ func (g *drawnGroup) knownPartitions() (known []knownPartition) {
 	return known
 }
 
-// releasedCode returns the exit code of groupctl 0.11.0.
-func (g *drawnGroup) releasedCode(check lagCheck) int {
+// lenientCode returns the exit code with --strict=false for a group with known partitions.
+func (g *drawnGroup) lenientCode(check lagCheck) int {
 	switch {
 	case g.isListed() && g.Denied:
 		return exit.Partial
