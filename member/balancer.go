@@ -47,7 +47,8 @@ func BalancerEager() BalancerOption { return func(cfg *balancerConfig) { cfg.eag
 // owner has revoked it, and sends [assign.Plan.Data] to the members. If the
 // assignor fails, panics, returns an invalid plan or takes more than 5 s,
 // members keep their partitions. A member with unreadable metadata gets no
-// partitions.
+// partitions. With a non-standard assignor, it keeps KIP-848 members out of the
+// group; see [HooksConfig.Announce].
 //
 // Use Hooks instead in these cases:
 //

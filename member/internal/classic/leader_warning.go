@@ -3,21 +3,23 @@ package classic
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"time"
 
-	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 	"github.com/groupkit/groupkit/member/internal/request"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
-// Lead runs nowhere while another client leads the group. kgo does not tell a follower who leads, and a plain
-// kgo leader writes the same assignments as ours. So a follower can only check whether other clients are present.
+// Lead runs nowhere while a member without it leads the group. kgo does not tell a follower who leads, but a leader
+// with Lead announces itself. Under "sticky" only its own assignment says so, which DescribeGroups shows.
 
 // leaderCheck is the state of that check. The Group's lock guards it.
 type leaderCheck struct {
-	doubtful  bool      // another client may have written the last assignment
+	doubtful  bool      // the last assignment names no leader
 	scheduled bool      // a goroutine is waiting to check
 	next      time.Time // no check starts earlier, because the response grows with the group
 }
@@ -25,9 +27,8 @@ type leaderCheck struct {
 // scheduleLeaderCheckLocked runs after each rebalance. led is true if this member led it.
 func (g *Group) scheduleLeaderCheckLocked(s syncResult, led bool) {
 	c := &g.leaderCheck
-	// Only a Member marks its subscription. Without marks, the assignment itself has to be suspicious.
-	marked := g.cfg.Owner != nil && s.protocol.Name != groupmeta.Sticky
-	c.doubtful = !led && s.Leader == "" && s.AssignmentNote.IsZero() && (marked || s.Foreign || g.announce)
+	expectsAnnouncement := g.announce || s.Foreign // after SetAnnounce(false), the leader has probably called it too
+	c.doubtful = !led && expectsAnnouncement && s.Leader == "" && s.AssignmentNote.IsZero()
 	if !c.doubtful || c.scheduled || g.cfg.Lead == nil || g.ctx.Err() != nil {
 		return
 	}
@@ -40,7 +41,7 @@ func (g *Group) scheduleLeaderCheckLocked(s syncResult, led bool) {
 	})
 }
 
-// checkLeader logs a warning if the group has a member of another client. During a rebalance it does
+// checkLeader logs a warning if no assignment names a leader. During a rebalance it does
 // nothing, because the end of the rebalance schedules the next check.
 func (g *Group) checkLeader() {
 	g.mu.Lock()
@@ -62,12 +63,13 @@ func (g *Group) checkLeader() {
 	g.mu.Lock()
 	c.next = time.Now().Add(xsync.RepeatInterval)
 	g.mu.Unlock()
-	self, _ := client.GroupMetadata()
-	for _, m := range group.Members {
-		if m.MemberID != self && memberbytes.ReadPauseNote(m.ProtocolMetadata) == (memberbytes.PauseNote{}) {
-			g.events.Warn("Lead may be running nowhere, because another client may lead the group; use Elect while the group has other clients",
-				slog.String("group", s.Group), slog.String("otherMember", m.MemberID))
-			return
-		}
+	if !slices.ContainsFunc(group.Members, hasAnnouncement) {
+		g.events.Warn("Lead may be running nowhere, because the group's leader is another client, lacks Lead, or is an older release; use Elect while the group has such members",
+			slog.String("group", s.Group))
 	}
+}
+
+func hasAnnouncement(m kmsg.DescribeGroupsResponseGroupMember) bool {
+	a, _ := groupmeta.DecodeAssignment(m.MemberAssignment)
+	return a.Leader != ""
 }
