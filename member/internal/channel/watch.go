@@ -211,10 +211,10 @@ func (c *Channel) watch() {
 		// Hooks do not see a request that waits for a connection, so long silence counts too.
 		silent := time.Since(g.statusAt)
 		overdue := g.status == requestInFlight && silent >= c.period
-		stuck := g.status == requestFailed || overdue || silent >= max(s.Session/3, s.Heartbeat)+c.period
+		stuck := g.status == requestFailed || overdue || silent >= max(s.Session/3, s.Pace())+c.period
 		sinceResponse := time.Since(co.responded)
 		channelWaits := co.pending > 0 && min(time.Since(co.pendingSince), sinceResponse) >= c.period
-		kgoWaits := stuck && sinceResponse >= s.Heartbeat+c.period
+		kgoWaits := stuck && sinceResponse >= s.Pace()+c.period
 		mayHaveMoved := channelWaits || kgoWaits
 		if mayHaveMoved && !co.lookedUp.IsZero() && time.Since(co.lookedUp) >= c.period/2 {
 			xsync.Signal(c.lookups)

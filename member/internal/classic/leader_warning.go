@@ -33,7 +33,7 @@ func (g *Group) scheduleLeaderCheckLocked(s syncResult, led bool) {
 		return
 	}
 	c.scheduled = true
-	delay := max(g.settings.Heartbeat, time.Until(c.next))
+	delay := max(g.settings.Pace(), time.Until(c.next))
 	g.background.Go(func() {
 		if xtime.Sleep(g.ctx, delay) {
 			g.checkLeader()

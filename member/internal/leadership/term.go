@@ -253,7 +253,7 @@ func (t *Term) Check(ctx context.Context) error {
 		}
 		// The JoinGroup response with the new generation is in flight.
 		select {
-		case <-time.After(t.binding.Source.Settings.Heartbeat / 10):
+		case <-time.After(t.binding.Source.Settings.Pace() / 10):
 		case <-t.ctx.Done():
 		case <-ctx.Done():
 			return fmt.Errorf("the coordinator of group %q did not confirm in time that member %q still leads: %w", t.info.Group, t.info.Member, context.Cause(ctx))

@@ -61,7 +61,7 @@ func (s *Session) WatchRevocation(lost func(cause error)) (stop func()) {
 	ctx, cancel := context.WithCancel(s.ctx)
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		for xtime.Sleep(ctx, s.settings.Heartbeat) {
+		for xtime.Sleep(ctx, s.settings.Pace()) {
 			if converted, _ := s.probeConversion(ctx, state.JoinedAs); converted {
 				s.membership.SetGroupType(!state.JoinedAs.ServerSide())
 				lost(errConverted)

@@ -40,7 +40,7 @@ func (s *Session) CheckNewPartitions(ctx context.Context) error {
 			return errLeftOver
 		case err == nil || request.IsRejected(err):
 			s.unchecked.Store(false)
-		case !xtime.Sleep(ctx, s.settings.Heartbeat):
+		case !xtime.Sleep(ctx, s.settings.Pace()):
 			return ctx.Err()
 		}
 	}

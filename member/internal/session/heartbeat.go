@@ -112,7 +112,7 @@ func (s *Session) WhileInContact(ctx context.Context) (context.Context, context.
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		defer cancel()
-		for s.isInContact() && xtime.Sleep(ctx, s.settings.Heartbeat/10) {
+		for s.isInContact() && xtime.Sleep(ctx, s.settings.Pace()/10) {
 		}
 	})
 	return ctx, func() {

@@ -23,7 +23,7 @@ func (s *Session) reportObstacles(ctx context.Context) {
 	reported := ""
 	took := time.Duration(0)
 	for joined := false; !joined; {
-		if !xtime.Sleep(ctx, max(s.settings.Heartbeat, took)) {
+		if !xtime.Sleep(ctx, max(s.settings.Pace(), took)) {
 			return
 		}
 		var err error
