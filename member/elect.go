@@ -168,8 +168,8 @@ func (e *Election) SetPayload(payload []byte) error {
 }
 
 // Close leaves the election. If this process is the leader, Close first cancels
-// Lead and waits for it to return. Another candidate then takes over
-// immediately.
+// Lead and waits for it to return. Another candidate then takes over within
+// two heartbeat intervals plus 1 s.
 //
 // If ctx is canceled first, Close returns an error and continues in the
 // background. No other candidate can lead until Lead has returned. Close may be

@@ -128,14 +128,15 @@ func (t *Term) Ready() bool {
 	return t.binding.Previous == nil || xsync.Closed(t.binding.Previous.done)
 }
 
-// Await waits for the previous term's Lead to return, and then for the delay unless t ends first.
+// Await waits for the previous term's Lead to return. It also waits until the delay has passed, unless t ends first.
 func (t *Term) Await(delay time.Duration) {
+	end := time.Now().Add(delay)
 	if previous := t.binding.Previous; previous != nil {
 		<-previous.done
 		t.binding.Previous = nil // or the chain would keep all terms alive
 	}
-	if delay > 0 {
-		xtime.Sleep(t.ctx, delay)
+	if left := time.Until(end); left > 0 {
+		xtime.Sleep(t.ctx, left)
 	}
 }
 
