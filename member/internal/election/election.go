@@ -105,7 +105,6 @@ func Start(cfg Config) (*Election, error) {
 	}
 	e.ctx, e.cancel = context.WithCancelCause(context.Background())
 	cfg.Events.Attach(cfg.Settings, e.identity)
-	warnOfIgnoredOptions(cfg)
 	go e.run()
 	return e, nil
 }
@@ -128,15 +127,6 @@ func checkClient(client *kgo.Client) error {
 		}
 	}
 	return nil
-}
-
-// warnOfIgnoredOptions warns of kgo's group timeouts, which the election's own requests do not use.
-func warnOfIgnoredOptions(cfg Config) {
-	for _, name := range []string{"SessionTimeout", "RebalanceTimeout", "HeartbeatInterval"} {
-		if kgox.Find(cfg.Client, name) != nil {
-			cfg.Events.Warn(fmt.Sprintf("an election ignores kgo.%s; set ElectionConfig.%[1]s instead", name))
-		}
-	}
 }
 
 func (e *Election) identity() (member string, generation int32) {
@@ -170,12 +160,18 @@ func (e *Election) emit(event events.Event) {
 func (e *Election) Leader() (Leader, <-chan struct{}) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.leader.Member == "" || e.membership.err() != nil {
+	if e.leader.Member == "" || e.membership.err() != nil || e.namesEndedTermLocked() {
 		return Leader{}, e.changed
 	}
 	l := e.leader
 	l.Payload = slices.Clone(l.Payload)
 	return l, e.changed
+}
+
+// namesEndedTermLocked reports whether the last verdict names this process, whose term has ended or was declined.
+func (e *Election) namesEndedTermLocked() bool {
+	holds := e.term != nil && e.term.Token() == e.leader.Token && e.term.Err() == nil
+	return e.leader.Member == e.membership.id && !holds
 }
 
 func (e *Election) leaderChangedLocked() {
@@ -217,10 +213,12 @@ func (e *Election) Resign(ctx context.Context) error {
 	}
 	select {
 	case <-term.Done():
-		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("the Lead function of group %q has not returned yet; it must return when its context is canceled: %w", e.cfg.Settings.Group, context.Cause(ctx))
 	}
+	if xsync.Closed(term.Done()) {
+		return nil
+	}
+	return fmt.Errorf("the Lead function of group %q has not returned yet; it must return when its context is canceled: %w", e.cfg.Settings.Group, context.Cause(ctx))
 }
 
 // withdraw ends the candidacy and the latest term, and returns that term or nil.
