@@ -56,7 +56,7 @@ type Protocol struct {
 	// The default is cooperative rebalancing (KIP-429), in which they revoke
 	// only the partitions that move. For compatibility with other clients,
 	// "range", "roundrobin" and "sticky" are always eager, and
-	// "cooperative-sticky" never is.
+	// "cooperative-sticky" never is. A rolling deploy can change Eager.
 	Eager bool
 }
 

@@ -119,6 +119,7 @@ func (p *process) addOwner() *Owner {
 		Leaving:    func() bool { return false },
 		Ready:      ready,
 		Evicted:    p.evictions.Add,
+		Rejected:   func(error) {},
 		Assigned:   func([]byte, []assign.TopicPartitions, memberbytes.AssignmentNote) {},
 		StoreToken: func(*leadership.Term, func() (int32, []assign.TopicPartitions), func()) func() { return nil },
 	}

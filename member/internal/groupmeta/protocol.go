@@ -24,3 +24,6 @@ func IsAlwaysEager(name string) bool {
 
 // IsStandard reports whether p has one of the names that all Kafka clients know.
 func (p Protocol) IsStandard() bool { return IsAlwaysEager(p.Name) || p.Name == CooperativeSticky }
+
+// NeedsEagerNote reports whether a member of p is eager, although the name does not say so; see memberbytes.JoinNote.
+func (p Protocol) NeedsEagerNote() bool { return !p.Cooperative && !p.IsStandard() }

@@ -66,6 +66,9 @@ func (r *Rebalance) FollowUps(heartbeat time.Duration) (list []FollowUp) {
 	if r.in.Unrevoked && len(r.sent.Withheld) > 0 {
 		list = append(list, FollowUp{heartbeat, "assigning partitions that were withheld during the switch to eager rebalancing"})
 	}
+	if r.hasEager && len(r.sent.Withheld) > 0 { // an eager member does not rejoin when it loses a partition
+		list = append(list, FollowUp{heartbeat, "assigning partitions that were withheld for an eager member"})
+	}
 	if len(r.restored) > 0 && len(r.sent.Withheld) > 0 { // that member revokes nothing, and so does not rejoin
 		list = append(list, FollowUp{heartbeat, "assigning partitions that were withheld for a member that returned"})
 	}
