@@ -19,7 +19,7 @@ const defaultTimeout = 25 * time.Second
 
 // The end of each step, as a share of the timeout.
 const (
-	handOverShare = 0.4
+	handOverShare = 0.16 // the drain ends later by the time that the handover took
 	drainShare    = 0.6
 	abandonShare  = 0.8
 	commitShare   = 0.85
@@ -50,6 +50,7 @@ type Budget struct {
 	cancel    struct{ drain, abandon, commit context.CancelFunc }
 	timers    []*time.Timer // nil before Begin
 	requested time.Time     // when the shutdown was last requested
+	handOver  bool          // the shutdown began with BeginHandOver
 	closing   bool
 }
 
@@ -99,6 +100,7 @@ func (b *Budget) BeginHandOver(warmUp time.Duration) time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.requested = time.Now().Add(warmUp)
+	b.handOver = true
 	return warmUp + scale(b.timeout, handOverShare)
 }
 
@@ -116,8 +118,12 @@ func (b *Budget) Begin() {
 	if b.timers != nil {
 		return
 	}
+	drain := b.leftLocked(drainShare, 0)
+	if b.handOver { // handlers were still being called
+		drain = min(scale(b.timeout, drainShare), b.leftLocked(handOverShare+drainShare, 0))
+	}
 	b.timers = []*time.Timer{
-		time.AfterFunc(b.leftLocked(drainShare, 0), b.cancel.drain),
+		time.AfterFunc(drain, b.cancel.drain),
 		time.AfterFunc(b.leftLocked(abandonShare, 0), b.cancel.abandon),
 		time.AfterFunc(b.leftLocked(commitShare, commitShare-abandonShare), b.cancel.commit), // for offsets that the last run could not commit
 	}
