@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/assignors"
 	"github.com/groupkit/groupkit/member/internal/classic"
 	"github.com/groupkit/groupkit/member/internal/events"
 )
@@ -55,12 +56,14 @@ func BalancerEager() BalancerOption { return func(cfg *balancerConfig) { cfg.eag
 //   - You need [Hooks.Replan], or a feature of [HooksConfig], such as Lead,
 //     OnPlan, weights or events.
 //   - The assignor can fail or limits its moves. A Balancer cannot trigger the
-//     rebalances that retry a plan or make postponed moves.
+//     rebalances that retry a plan or make postponed moves. It therefore
+//     ignores [assign.LimitMoves] and [assign.Balanced.MaxMoves], with a warning.
 //   - Other members of the group set [Config.WarmUp], and this client may
 //     become their leader.
 //   - A partition must never have two owners. With a Balancer, as with kgo's
 //     own balancers, it can have two while a member's metadata is unreadable,
-//     or while the group switches to an eager protocol.
+//     while the group switches to an eager protocol, or while a deploy changes
+//     BalancerEager.
 //
 // Balancer panics if the assignor is nil or has no name, or if you pass
 // BalancerEager with an assignor named "cooperative-sticky".
@@ -73,5 +76,11 @@ func Balancer(assignor assign.Assignor, opts ...BalancerOption) kgo.GroupBalance
 	if err := checkProtocols([]Protocol{protocol}); err != nil {
 		panic(fmt.Errorf("member.Balancer: %w", err))
 	}
-	return classic.NewPlain(protocol.resolve(), newEmitter(events.Config{Name: logName, Logger: cfg.logger}, nil), panicked)
+	emitter := newEmitter(events.Config{Name: logName, Logger: cfg.logger}, nil)
+	if unlimited, wasLimited := assignors.WithoutMoveLimits(assignor); wasLimited {
+		protocol.Assignor = unlimited
+		emitter.Warn("a Balancer ignores LimitMoves and MaxMoves, because it cannot trigger the rebalances for postponed moves; remove the limit, or use Hooks",
+			slog.String("assignor", assignor.Name()))
+	}
+	return classic.NewPlain(protocol.resolve(), emitter, panicked)
 }
