@@ -55,12 +55,28 @@ func (s *sharing) noteSync(attached *kgo.Client, hasJoined bool) (isShared bool)
 	}
 	consumers := 0
 	for _, client := range s.clients {
-		hasTopics := len(kgox.Value[[]string](client, kgo.ConsumeTopics)) > 0
-		if hasTopics || client == attached {
+		if hasTopics(client) || client == attached {
 			consumers++
 		}
 	}
 	return s.overlapped || consumers > 1
+}
+
+// onlyConsumer returns the client that takes part in the group, or nil if there is none or it could be one of several.
+func (s *sharing) onlyConsumer() *kgo.Client {
+	s.dropClosed()
+	consumers := slices.Clone(s.clients)
+	if len(consumers) > 1 {
+		consumers = slices.DeleteFunc(consumers, func(client *kgo.Client) bool { return !hasTopics(client) })
+	}
+	if len(consumers) != 1 {
+		return nil
+	}
+	return consumers[0]
+}
+
+func hasTopics(client *kgo.Client) bool {
+	return len(kgox.Value[[]string](client, kgo.ConsumeTopics)) > 0
 }
 
 func isClosed(client *kgo.Client) bool { return client.Context().Err() != nil }

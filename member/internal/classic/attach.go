@@ -1,0 +1,140 @@
+package classic
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/channel"
+	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/shutdown"
+)
+
+// ErrAttached means that a Group already has a client.
+var ErrAttached = errors.New("the hooks are attached to another client: create separate Hooks for each client")
+
+// Attach gives g its client, and starts the term and the rebalance that were waiting for it.
+func (g *Group) Attach(client *kgo.Client) error {
+	if current, _ := g.attached(); current != client {
+		g.detach(current)
+	}
+	return g.attach(client, false)
+}
+
+// IsAttached reports whether Attach has succeeded.
+func (g *Group) IsAttached() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.client != nil && !g.provisional
+}
+
+func (g *Group) attach(client *kgo.Client, provisional bool) error {
+	s := kgox.SettingsOf(client)
+	g.mu.Lock()
+	if g.client != nil && g.client != client {
+		g.mu.Unlock()
+		return ErrAttached
+	}
+	wasExplicit := g.client != nil && !g.provisional
+	g.provisional = provisional && !wasExplicit
+	if g.channel.Load().Client() != client { // another client was created with Opts first
+		g.channel.Store(channel.For(client, s))
+	}
+	g.client, g.settings = client, s
+	g.events.Attach(s, client.GroupMetadata)
+	g.stopReminderLocked()
+	pending := g.terms.pending
+	rebalance := g.trigger.atAttach
+	g.terms.pending = nil
+	g.trigger.atAttach = false
+	if g.membership.joined {
+		g.joinedLocked()
+	}
+	if pending != nil {
+		g.installLocked(pending)
+	}
+	g.mu.Unlock()
+
+	if pending != nil {
+		if id, _ := client.GroupMetadata(); id != pending.Info().Member {
+			g.end(pending, lease.ErrLost) // the client has rejoined meanwhile
+		}
+		g.runTerm(pending)
+	}
+	if rebalance {
+		client.ForceRebalance()
+	}
+	return nil
+}
+
+// attached returns the client, or nil before Attach, and its settings.
+func (g *Group) attached() (*kgo.Client, kgox.Settings) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.client, g.settings
+}
+
+// attachGrace is how long after a rebalance the Group waits for Attach. It cannot attach a client when kgo creates
+// it, because that may be an admin client, or one that a startup loop is about to discard.
+const attachGrace = 3 * time.Second
+
+// expectAttachLocked schedules attachConsumer.
+func (g *Group) expectAttachLocked() {
+	if g.client != nil || g.attachReminder != nil || g.ctx.Err() != nil {
+		return
+	}
+	g.attachReminder = time.AfterFunc(attachGrace, func() {
+		if err := g.attachConsumer(); err != nil {
+			err = fmt.Errorf("Hooks.Attach was not called, so Lead does not run and this member cannot trigger rebalances: %w", err)
+			g.events.Emit(events.Event{Kind: events.Unattached, Err: err})
+		}
+	})
+}
+
+// attachConsumer attaches the client that has joined the group, if the program has not.
+func (g *Group) attachConsumer() error {
+	g.mu.Lock()
+	isNeeded := g.client == nil && g.ctx.Err() == nil && g.events.Phase() != events.StateClosed
+	consumer := g.sharing.onlyConsumer()
+	g.mu.Unlock()
+	if !isNeeded {
+		return nil
+	}
+	if consumer == nil {
+		return errors.New("call it as soon as kgo.NewClient returns, or use Hooks.NewClient")
+	}
+	if g.cfg.CheckClient != nil {
+		if err := g.cfg.CheckClient(consumer); err != nil {
+			return err
+		}
+	}
+	_ = g.attach(consumer, true) // it fails only if the program has just attached a client
+	return nil
+}
+
+// detach undoes attachConsumer, because the program may yet attach another client.
+func (g *Group) detach(client *kgo.Client) {
+	g.mu.Lock()
+	isProvisional := g.provisional && g.client == client
+	if isProvisional {
+		g.client = nil
+		g.provisional = false
+		g.attachReminder = nil
+		g.trigger.cancel()
+	}
+	g.mu.Unlock()
+	if isProvisional {
+		g.forgetMembership()
+		g.endTerm(shutdown.ErrLeft)
+	}
+}
+
+func (g *Group) stopReminderLocked() {
+	if g.attachReminder != nil {
+		g.attachReminder.Stop()
+	}
+}

@@ -1,0 +1,37 @@
+package planner
+
+import (
+	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/groupmeta"
+)
+
+// maxReasonBytes limits the copies of the announced reason, because Kafka stores the whole group in one record of 1 MiB.
+const maxReasonBytes = 64 << 10
+
+// userData returns the function that encodes the user data of each assignment, in a group with that many members.
+func (r *Rebalance) userData(members int) func(id string) []byte {
+	common := r.announcement(members)
+	shared := common.Encode()
+	return func(id string) []byte {
+		own := common
+		own.AssignmentNote = memberbytes.AssignmentNote{Data: r.target.Data[id], WarmUp: r.warm.prepare[id], Moving: r.warm.keeping[id]}
+		switch {
+		case !own.AssignmentNote.IsZero():
+			return own.Encode()
+		case r.in.Protocol.Name == groupmeta.Sticky && id != r.info.LeaderID:
+			return nil // sarama would send the data back as its sticky state, which a sarama leader cannot decode
+		}
+		return shared
+	}
+}
+
+func (r *Rebalance) announcement(members int) groupmeta.Announcement {
+	if r.in.Announce == nil || !r.in.Announce() {
+		return groupmeta.Announcement{}
+	}
+	a := groupmeta.Announcement{Leader: r.info.LeaderID, Reason: r.Reason()}
+	if members*min(len(a.Reason), groupmeta.MaxAnnouncedReason) > maxReasonBytes {
+		a.Reason = ""
+	}
+	return a
+}
