@@ -77,18 +77,15 @@ func ExampleHooks() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	client, err := kgo.NewClient(append(hooks.Opts(),
+	client, err := hooks.NewClient(
 		kgo.SeedBrokers(cluster.ListenAddrs()...),
 		kgo.ConsumerGroup("billing"),
 		kgo.ConsumeTopics("orders"),
-	)...)
+	)
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer client.Close()
-	if err := hooks.Attach(client); err != nil {
-		log.Fatal(err)
-	}
 	defer hooks.Close() // runs before client.Close, so Lead returns before the member leaves
 
 	<-leading // poll here

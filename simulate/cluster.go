@@ -40,6 +40,10 @@ type Cluster struct {
 	fences       map[string]member.FencingToken // the latest fencing token of each group
 	onlyClassic  bool                           // all groups are classic consumer groups, so fencing tokens are generations
 
+	// staysClassic keeps the announcements that members imply. All of them have Lead, for the checks of terms, so
+	// otherwise they announce only with HooksConfig.Announce, and a KIP-848 member can convert their group.
+	staysClassic bool
+
 	// tokensPerHost is for elections with wrong clocks, whose tokens fall if no member knows the last term.
 	tokensPerHost bool
 

@@ -103,6 +103,9 @@ func (h *Host) start(cfg member.Config, run func(context.Context, *member.Member
 	if m.Member, err = member.New(cfg); err != nil {
 		h.c.t.Fatalf("%s: %v", h.Name, err)
 	}
+	if !cfg.Announce && !h.c.staysClassic {
+		m.SetAnnounce(false)
+	}
 	var until context.Context
 	until, m.end = context.WithCancel(context.Background())
 	go func() {
@@ -143,6 +146,9 @@ func (h *Host) Hook(cfg member.HooksConfig, opts ...kgo.Opt) *Hooked {
 	var err error
 	if k.Hooks, err = member.NewHooks(cfg); err != nil {
 		h.c.t.Fatalf("%s: %v", h.Name, err)
+	}
+	if !cfg.Announce && !h.c.staysClassic {
+		k.SetAnnounce(false)
 	}
 	k.Client = h.Client(slices.Concat([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t")}, opts, k.Opts())...)
 	if err := k.Attach(k.Client); err != nil {

@@ -225,8 +225,11 @@ func (w *randomRun) elect(p *runProcess) {
 
 func (w *randomRun) options(p *runProcess) []kgo.Opt {
 	options := []kgo.Opt{
-		kgo.SessionTimeout(w.session), kgo.HeartbeatInterval(w.classic), kgo.RebalanceTimeout(w.rebalance), kgo.FetchMaxWait(w.session / 2),
+		kgo.SessionTimeout(w.session), kgo.RebalanceTimeout(w.rebalance), kgo.FetchMaxWait(w.session / 2),
 		kgo.DisableClientMetrics(), // only kfake would read them
+	}
+	if w.pace != paces["usual"] {
+		options = append(options, kgo.HeartbeatInterval(w.classic))
 	}
 	if p.instance != "" {
 		options = append(options, kgo.InstanceID(p.instance))

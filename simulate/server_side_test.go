@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -135,6 +136,29 @@ func TestAnnouncementsKeepKIP848MembersOutUntilARebalanceWithoutThem(t *testing.
 		awaitLeader(t, leader, follower)
 		awaitShare(t, c, leader, follower)
 	})
+}
+
+// Members with Lead need no setting to keep a KIP-848 member out, also while they are replaced.
+func TestAnnouncementsOfMembersWithLeadRefuseAConversion(t *testing.T) {
+	for _, assignor := range []assign.Assignor{assign.CooperativeSticky(), assign.Sticky()} {
+		simulate(t, Setup{}, func(t *T, c *Cluster) {
+			c.staysClassic = true
+			cfg := member.Config{HooksConfig: member.HooksConfig{Protocols: []member.Protocol{{Assignor: assignor}}}}
+			first := c.Host("first").Join(cfg, nil)
+			time.Sleep(10 * time.Second)
+			stray := c.Host("stray").Join(member.Config{GroupProtocol: member.ConsumerProtocol}, nil)
+			second := c.Host("second").Join(cfg, nil)
+			time.Sleep(time.Minute)
+			if ended := first.Events(member.EventResigned); !first.Leading() || len(ended) > 0 {
+				t.Errorf("the first member is %s after the resignations %v, want it in its first term", first.State(), ended)
+			}
+			shut(t, first)
+			time.Sleep(time.Minute)
+			if !second.Leading() || len(stray.Events(member.EventAssigned)) > 0 {
+				t.Errorf("the second member is %s and the KIP-848 member is %s, want a leader and a rejection", second.State(), stray.State())
+			}
+		})
+	}
 }
 
 // The previous owner revokes a partition at its own heartbeat, whenever that is. The new member must not take

@@ -42,7 +42,7 @@ func main() {
 		return nil
 	}
 	// On a signal, report returns before this member leaves the group. Another member takes over
-	// after its next heartbeat.
+	// within 3 s.
 	if err := m.RunUntil(ctx, handle); err != nil {
 		log.Fatal(err)
 	}

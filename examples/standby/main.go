@@ -114,8 +114,7 @@ func newConfig(group string, topics []string, logger *slog.Logger) member.Config
 		// Every record can be counted, so only the store can fail.
 		OnFailure: func(context.Context, member.Failure) member.Decision { return member.Retry },
 		HooksConfig: member.HooksConfig{
-			Announce: true,
-			Logger:   logger,
+			Logger: logger,
 			Lead: func(context.Context, member.Term) error {
 				logger.Info("this member places the standbys")
 				return member.ErrTermDone

@@ -197,7 +197,7 @@ func TestACandidateResignsAndStandsAgain(t *testing.T) {
 		}
 		b.close(t)
 		<-watched
-		if want := []string{"a", "", "b", "a"}; !slices.Equal(seen, want) {
+		if want := []string{"a", "", "b", "", "a"}; !slices.Equal(seen, want) {
 			t.Errorf("b saw the leaders %q, want %q", seen, want)
 		}
 	})

@@ -58,7 +58,7 @@ func TestFailoverTimeAfterACrash(t *testing.T) {
 			if got, want := ended[0].Time.Sub(last.(time.Time)), timedSession*9/10; got != want {
 				t.Errorf("the former leader stopped after %s, want %s", got, want)
 			}
-			if got, least := began[0].Time.Sub(last.(time.Time)), timedSession+delay; got < least || got > least+timedInterval {
+			if got, least := began[0].Time.Sub(last.(time.Time)), timedSession+max(delay, timedInterval+time.Second); got < least || got > least+timedInterval {
 				t.Errorf("the successor began after %s, want %s to %s", got, least, least+timedInterval)
 			}
 		})

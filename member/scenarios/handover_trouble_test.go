@@ -162,3 +162,27 @@ func TestStaticMembersThatNobodyReplacesLeave(t *testing.T) {
 		})
 	}
 }
+
+// The rebalance waits for the crashed member, so the handover fails, and keeps starting calls until it ends.
+func TestHandOverLeavesHandlersTheirDrainTime(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 2)
+		m := kafka.Start(handsOver(""), func(ctx context.Context, _ []*kgo.Record) error {
+			select {
+			case <-time.After(14 * time.Second):
+			case <-ctx.Done():
+				t.Error("a call was canceled within 14 s, want it to have the DrainTimeout of 15 s")
+			}
+			return ctx.Err()
+		})
+		peer := kafka.Start(handsOver(""), ignore)
+		time.Sleep(20 * time.Second)
+		peer.Crash()
+		time.AfterFunc(3*time.Second, func() {
+			kafka.ProduceRecords(&kgo.Record{Topic: "t", Partition: 0}, &kgo.Record{Topic: "t", Partition: 1})
+		})
+		if err := m.Stop(); err != nil || len(m.Handled()) != 1 {
+			t.Errorf("Stop returned %v after %d records, want nil and 1", err, len(m.Handled()))
+		}
+	})
+}

@@ -122,9 +122,10 @@ func TestSetAnnounceRebalancesOnlyOnTheLeader(t *testing.T) {
 func TestSetAnnounceOfHooksReachesFollowers(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 4)
-		leader := startMember(t, cluster, member.HooksConfig{})
+		cfg := member.HooksConfig{Protocols: offering(assign.CooperativeSticky())}
+		leader := startMember(t, cluster, cfg)
 		eventually(t, "the first leads", leader.hooks.Leading)
-		follower := startMember(t, cluster, member.HooksConfig{})
+		follower := startMember(t, cluster, cfg)
 		settledOwners(t, 4, leader, follower)
 		announced := func() string { return capture.Last(follower.all(member.EventAssigned)).LeaderID }
 		if got := announced(); got != "" {

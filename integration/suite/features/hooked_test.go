@@ -38,16 +38,12 @@ func startHooked(t *testing.T, c *cluster.Cluster, group string, topics []string
 	if k.hooks, err = member.NewHooks(cfg); err != nil {
 		t.Fatal(err)
 	}
-	k.client, err = kgo.NewClient(append(append(k.hooks.Opts(),
+	k.client, err = k.hooks.NewClient(append([]kgo.Opt{
 		kgo.SeedBrokers(c.Seeds()...), kgo.ConsumerGroup(group), kgo.ConsumeTopics(topics...),
-		harness.LongSession, kgo.HeartbeatInterval(200*time.Millisecond),
-		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.AutoCommitInterval(200*time.Millisecond),
-	), opts...)...)
+		harness.LongSession, kgo.HeartbeatInterval(200 * time.Millisecond),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.AutoCommitInterval(200 * time.Millisecond),
+	}, opts...)...)
 	if err != nil {
-		t.Fatal(err)
-	}
-	if err := k.hooks.Attach(k.client); err != nil {
-		k.client.Close()
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())

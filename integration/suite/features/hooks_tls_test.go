@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"net"
 	"testing"
 	"time"
 
@@ -17,7 +16,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// TestHooksWithTLSKeepTheirTerm follows own-client.md's advice for TLS, and restarts the only broker.
+// TestHooksWithTLSKeepTheirTerm passes TLS to Hooks.NewClient, and restarts the only broker.
 func TestHooksWithTLSKeepTheirTerm(t *testing.T) {
 	cluster.Full(t) // it needs its own cluster
 	t.Parallel()
@@ -33,11 +32,9 @@ func TestHooksWithTLSKeepTheirTerm(t *testing.T) {
 
 	tlsConfig := &tls.Config{RootCAs: x509.NewCertPool()}
 	tlsConfig.RootCAs.AppendCertsFromPEM(authority.PEM)
-	dialer := &tls.Dialer{NetDialer: &net.Dialer{Timeout: 10 * time.Second}, Config: tlsConfig}
 	cfg := member.HooksConfig{Lead: func(ctx context.Context, _ member.Term) error { <-ctx.Done(); return nil }}
 	k := startHooked(t, c, harness.UniqueName(t, "group"), []string{topic}, cfg,
-		kgo.SeedBrokers(c.ListenerSeeds("TLS")...), member.Dialer(dialer.DialContext),
-		kgo.AlwaysRetryEOF(), // Docker publishes the port through a proxy
+		kgo.SeedBrokers(c.ListenerSeeds("TLS")...), kgo.DialTLSConfig(tlsConfig),
 		kgo.SessionTimeout(4*time.Minute), kgo.RebalanceTimeout(5*time.Minute))
 	k.awaitLeading(t)
 

@@ -1,15 +1,19 @@
 package features
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
+	"github.com/groupkit/groupkit/member"
 )
 
 // A groupkit member and a member of another client lead each other, with every protocol that both
@@ -33,7 +37,7 @@ func TestMembersOfOtherClientsShareAGroup(t *testing.T) {
 					t.Parallel()
 					c := cluster.Shared(t)
 					topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
-					ours := func() *hooked { return startHooked(t, c, group, []string{topic}, withProtocols(protocol)) }
+					ours := func() *hooked { return startHooked(t, c, group, []string{topic}, withLead(withProtocols(protocol))) }
 					var us *hooked
 					var other peer
 					if weLead {
@@ -53,6 +57,9 @@ func TestMembersOfOtherClientsShareAGroup(t *testing.T) {
 						t.Errorf("got the protocol %q, want %q", got, protocol)
 					}
 					checkHandledOnce(t, c, topic, 0, records, []*hooked{us}, other)
+					if weLead {
+						checkStaysClassic(t, c, group, topic)
+					}
 					if strings.HasSuffix(protocol, "sticky") {
 						checkStickiness(t, topic, partitions, us, other, ours)
 					}
@@ -71,6 +78,22 @@ func TestMembersOfOtherClientsShareAGroup(t *testing.T) {
 				})
 			}
 		}
+	}
+}
+
+// withLead adds a Lead function, and with it the announcement that the other clients must tolerate.
+func withLead(cfg member.HooksConfig) member.HooksConfig {
+	cfg.Lead = func(ctx context.Context, _ member.Term) error {
+		<-ctx.Done()
+		return nil
+	}
+	return cfg
+}
+
+func checkStaysClassic(t *testing.T, c *cluster.Cluster, group, topic string) {
+	t.Helper()
+	if message, err := joinAs848(t, harness.NewClient(t, c), group, topic); !errors.Is(err, kerr.GroupIDNotFound) {
+		t.Errorf("a KIP-848 join returned %v, %q; want GROUP_ID_NOT_FOUND", err, message)
 	}
 }
 

@@ -31,7 +31,7 @@ func TestEvictionThatKgoHidesEndsTheTerm(t *testing.T) {
 			p.Reply(kmsg.SyncGroup, reply{Err: kerr.RebalanceInProgress}, reply{}) // the second JoinGroup is no new eviction
 			p.wantEnd(p.rejoin(), kerr.UnknownMemberID)
 			wantEqual(t, "IsEager outside the group", p.IsEager(), false)
-			pass(slow)
+			pass(slow + takeover)
 			p.wantEvents(events.Lost, 0)
 			wantEqual(t, "evictions", len(p.evictions.All()), 1)
 			wantEqual(t, "the evicted member", p.last(events.Lost).Member, "m1")

@@ -44,7 +44,7 @@ func TestOtherClientThatTriedToJoinLeavesALeader(t *testing.T) {
 			other := p.newClient(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"))
 			pass(0)
 			other.Close()
-			pass(heartbeat)
+			pass(heartbeat + takeover)
 			wantEqual(t, "state", p.events.State(), events.StateLeading)
 			wantEqual(t, "phase", p.events.Phase(), events.StateFollowing)
 		})
@@ -81,7 +81,8 @@ func TestOtherClientDiscardedAfterJoining(t *testing.T) {
 
 		p.newClient(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"))
 		pass(time.Minute)
-		wantEqual(t, "warnings about the next client", len(p.eventsOf(events.Unattached)), 1)
+		p.wantEvents(events.Unattached)
+		wantEqual(t, "the next client leads", p.Leading(), true)
 	})
 }
 

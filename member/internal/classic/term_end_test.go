@@ -272,14 +272,14 @@ func TestTermIgnoresLateReportsAboutItsPredecessor(t *testing.T) {
 func TestTermLossesInARowBackOff(t *testing.T) {
 	inProcess(t, func(t *testing.T, p *process) {
 		p.start()
-		// reject returns how long the next term takes to begin.
+		// reject returns how long the next term takes to begin, apart from its takeover delay.
 		reject := func() time.Duration {
 			began := time.Now()
 			p.Rejected("m1", lease.ErrLost)
 			for !p.Leading() && time.Since(began) < time.Minute {
 				pass(10 * time.Millisecond)
 			}
-			return time.Since(began)
+			return time.Since(began) - takeover
 		}
 		for range 2 {
 			if took := reject(); took > 10*time.Millisecond {

@@ -1,10 +1,12 @@
 package classic
 
 import (
+	"errors"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/assign"
@@ -31,7 +33,7 @@ func TestTermNeedsAnotherRebalanceIfSyncGroupOutlastsTheLease(t *testing.T) {
 	inProcess(t, func(t *testing.T, p *process) {
 		p.Reply(kmsg.SyncGroup, reply{Delay: sessionLease}, reply{})
 		p.start()
-		pass(sessionTimeout)
+		pass(sessionTimeout + takeover)
 		p.wantTerms(1, 2)
 	})
 }
@@ -49,14 +51,16 @@ func TestTermBeginsBeforeKgoContinues(t *testing.T) {
 func TestTermThatWasWonBeforeAttachCountsFromItsSyncGroup(t *testing.T) {
 	for wait, token := range map[time.Duration]int64{sessionLease - time.Second: 1, sessionLease: 2} {
 		runProcess(t, wait.String(), func(t *testing.T, p *process) {
+			p.config.CheckClient = func(*kgo.Client) error { return errors.New("only the test attaches it") }
 			p.create()
 			p.subscribe()
 			pass(wait)
 			p.attach()
-			p.wantEvents(events.Leading, wait)
+			pass(takeover)
+			p.wantEvents(events.Leading, wait+time.Duration(token-1)*takeover)
 			p.wantTerms(1, token)
 			p.RequestWritten(kmsg.LeaveGroup, nil)
-			pass(0)
+			pass(takeover)
 			p.wantTerms(2, token+1)
 		})
 	}
@@ -126,8 +130,8 @@ func TestTermThatExpiredIsFollowedByARebalance(t *testing.T) {
 		delay       time.Duration // of the rejected heartbeats
 		least, most time.Duration // from the expiry to the next term
 	}{
-		"at once":                           {0, 0, 0},
-		"later, if the coordinator is slow": {crawl, sessionTimeout, 2*sessionTimeout + heartbeat},
+		"at once":                           {0, takeover, takeover},
+		"later, if the coordinator is slow": {crawl, sessionTimeout, 2*sessionTimeout + heartbeat + takeover},
 	} {
 		runProcess(t, name, func(t *testing.T, p *process) {
 			p.Reply(kmsg.Heartbeat, reply{Err: kerr.UnknownServerError, Delay: c.delay})

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -12,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member/internal/ballot"
 	"github.com/groupkit/groupkit/member/internal/events"
@@ -25,9 +23,10 @@ import (
 var handOvers = map[string]struct {
 	call  func(*candidate, context.Context) error
 	cause error
+	wait  time.Duration // of the successor
 }{
-	"Resign": {(*candidate).Resign, ErrResigned},
-	"Close":  {(*candidate).Close, shutdown.ErrClosed},
+	"Resign": {(*candidate).Resign, ErrResigned, 0},
+	"Close":  {(*candidate).Close, shutdown.ErrClosed, takeover},
 }
 
 func TestOnlyTheLeadersPayloadIsAnnounced(t *testing.T) {
@@ -54,7 +53,7 @@ func TestOnlyTheLeadersPayloadIsAnnounced(t *testing.T) {
 	})
 }
 
-// The term ends at once. The successor starts within a heartbeat interval after Lead has returned, and never
+// The term ends at once. The successor is elected within a heartbeat interval after Lead has returned, and never
 // earlier, even if Lead outlasts all timeouts.
 func TestAHandOverWaitsForLead(t *testing.T) {
 	for name, handOver := range handOvers {
@@ -67,9 +66,9 @@ func TestAHandOverWaitsForLead(t *testing.T) {
 					t.Fatal(err)
 				}
 				within(t, "the call returned", from, time.Now(), c.takes, c.takes)
-				pass(2 * heartbeat)
+				pass(2*heartbeat + handOver.wait)
 				within(t, "the term ended", from, a.ended(), 0, 0)
-				within(t, "the successor began", from, b.began(), c.takes, c.takes+heartbeat)
+				within(t, "the successor began", from.Add(handOver.wait), b.began(), c.takes, c.takes+heartbeat)
 				a.wantResigned(t, handOver.cause)
 				wantLeader(t, b)
 			})
@@ -86,7 +85,7 @@ func TestAHandOverContinuesAfterItsCallTimesOut(t *testing.T) {
 			if err := handOver.call(a, ctx); !errors.Is(err, context.DeadlineExceeded) || a.Leading() || b.Leading() {
 				t.Errorf("got %v with a leading %t and b leading %t, want DeadlineExceeded and no leader", err, a.Leading(), b.Leading())
 			}
-			pass(session + heartbeat)
+			pass(session + heartbeat + handOver.wait)
 			wantLeader(t, b)
 			if err := handOver.call(a, t.Context()); err != nil {
 				t.Errorf("the second call returned %v, want nil", err)
@@ -106,7 +105,7 @@ func TestAFollowerThatResignedIsNotElected(t *testing.T) {
 			t.Errorf("got the leader %+v and Leading() = %t, want no leader", l, b.Leading())
 		}
 		b.Update(func(me *ballot.Candidate) { me.Standing = true })
-		pass(heartbeat)
+		pass(heartbeat + takeover)
 		wantLeader(t, b)
 	})
 }
@@ -129,7 +128,7 @@ func TestTokensIncreaseFromLeaderToLeader(t *testing.T) {
 			if err := c.Close(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			pass(2 * heartbeat)
+			pass(2*heartbeat + takeover)
 		}
 		wantLeader(t, g.stand("d", check))
 	})
@@ -230,17 +229,5 @@ func TestStartRejectsAClientThatConsumesOrIsStatic(t *testing.T) {
 				t.Errorf("Start returned %v, want an error containing %q", err, want)
 			}
 		})
-	}
-}
-
-func TestIgnoredOptionsAreNamedWithTheirReplacement(t *testing.T) {
-	var log capture.Log
-	warnOfIgnoredOptions(Config{
-		Client: []kgo.Opt{kgo.ClientID("a"), kgo.SessionTimeout(time.Minute)},
-		Events: events.New(events.Config{Logger: slog.New(slog.NewTextHandler(&log, nil))}),
-	})
-	const want = "kgo.SessionTimeout; set ElectionConfig.SessionTimeout"
-	if got := log.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, want) {
-		t.Errorf("got the log %q, want one line with %q", got, want)
 	}
 }

@@ -31,7 +31,8 @@ const (
 	session   = 10 * time.Second
 	rebalance = 3 * session
 	heartbeat = time.Second
-	margin    = session / 10 // by which a lease is shorter than a timeout
+	takeover  = heartbeat + takeoverGrace // the wait after a term whose end was not reported
+	margin    = session / 10              // by which a lease is shorter than a timeout
 )
 
 // A group is the election "e". It fails the test if two Lead calls overlap, or a token does not increase.

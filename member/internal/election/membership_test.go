@@ -28,9 +28,9 @@ func TestADisconnectedLeaderStopsBeforeItsSuccessorStarts(t *testing.T) {
 			pass(heartbeat + into)
 			_, changed := a.Leader()
 			a.link.LoseRequests(true)
-			pass(session + heartbeat)
+			pass(session + heartbeat + takeover)
 			within(t, "the former leader stopped", last(), a.ended(), session-margin, session-margin)
-			within(t, "the successor began", last(), b.began(), session, session+heartbeat)
+			within(t, "the successor began", last(), b.began(), session+takeover, session+heartbeat+takeover)
 			a.wantResigned(t, lease.ErrExpired)
 			if l, _ := a.Leader(); l.Member != "" || !xsync.Closed(changed) {
 				t.Errorf("the former leader reports %+v and a change %t, want a change to no leader", l, xsync.Closed(changed))
@@ -177,7 +177,7 @@ func TestALeaseCountsFromBeforeSyncGroup(t *testing.T) {
 			return nil
 		})
 		b := g.start("b")
-		for from := time.Now(); !b.Leading() && time.Since(from) < session; {
+		for from := time.Now(); b.id() == "" && time.Since(from) < session; {
 			pass(heartbeat / 2)
 		}
 		b.link.LoseRequests(true)

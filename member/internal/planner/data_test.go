@@ -102,3 +102,14 @@ func TestTheLeaderAnnouncesItselfOnlyOnRequest(t *testing.T) {
 		}
 	}
 }
+
+func TestAnnouncementOmitsALongReasonInALargeGroup(t *testing.T) {
+	r := &Rebalance{in: Input{Announce: func() bool { return true }}}
+	r.info.LeaderID = "me"
+	r.causes = []events.Cause{{Kind: events.CauseForced, Detail: strings.Repeat("x", 400)}}
+	for members, want := range map[int]string{100: r.Reason(), 1000: ""} {
+		if got := r.announcement(members); got.Leader != "me" || got.Reason != want {
+			t.Errorf("%d members: got %+v, want the leader and the reason %q", members, got, want)
+		}
+	}
+}

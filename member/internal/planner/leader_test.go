@@ -103,6 +103,7 @@ func (l *leader) memberWith(id string, traits memberbytes.Traits, owned ...int32
 	if err != nil {
 		l.t.Fatal(err)
 	}
+	userData, _ = memberbytes.AddJoinNote(userData, memberbytes.JoinNote{Eager: l.protocol.NeedsEagerNote()}, -1)
 	return joined(id, groupmeta.EncodeSubscription(l.protocol.Name, []string{"t"}, inT(owned...), l.generation, userData))
 }
 

@@ -24,7 +24,7 @@ func TestEachStepEndsAtItsShareOfTheTimeout(t *testing.T) {
 			time.Sleep(step())
 			got = append(got, time.Since(began))
 		}
-		for i, want := range []time.Duration{40, 60, 80, 85, 90, 98} {
+		for i, want := range []time.Duration{16, 76, 80, 85, 90, 98} {
 			if got[i].Round(time.Millisecond) != want*time.Second {
 				t.Errorf("step %d: got its end after %s, want %s", i, got[i], want*time.Second)
 			}
