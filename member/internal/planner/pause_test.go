@@ -12,7 +12,8 @@ import (
 
 // pausable returns a member that supports pause requests, as a member.Member does.
 func (l *leader) pausable(id string, owned ...int32) joinedMember {
-	return joined(id, groupmeta.EncodeSubscription(l.protocol.Name, []string{"t"}, inT(owned...), l.generation, memberbytes.AddAble(nil, -1)))
+	userData, _ := memberbytes.AddJoinNote(memberbytes.AddAble(nil, -1), memberbytes.JoinNote{Eager: l.protocol.NeedsEagerNote()}, -1)
+	return joined(id, groupmeta.EncodeSubscription(l.protocol.Name, []string{"t"}, inT(owned...), l.generation, userData))
 }
 
 // requester returns a client that joins to pause the group.
