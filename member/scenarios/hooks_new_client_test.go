@@ -52,6 +52,7 @@ func TestHooksNewClientSetsDefaultsThatOptionsOverride(t *testing.T) {
 func TestHooksNewClientRejectsInvalidOptions(t *testing.T) {
 	for want, opts := range map[string][]kgo.Opt{
 		"kgo.ConsumerGroup":        nil,
+		"is nil":                   {nil},
 		"kgo.Balancers":            {kgo.ConsumerGroup("g"), kgo.Balancers(kgo.RangeBalancer())},
 		"cannot create the client": {kgo.ConsumerGroup("g"), kgo.SeedBrokers()},
 	} {
