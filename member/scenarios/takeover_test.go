@@ -73,22 +73,24 @@ func TestTakeoverWaitsForALeaderThatWasReplaced(t *testing.T) {
 }
 
 func TestTakeoverFollowsAShutdownWithinThreeSeconds(t *testing.T) {
-	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
-		kafka.CreateTopic("t", 2)
-		job := &slowJob{t: t}
-		cfg := member.Config{Group: "g", Topics: []string{"t"}}
-		cfg.Lead = job.lead
-		former := kafka.Start(cfg, ignore)
-		time.Sleep(5 * time.Second)
-		kafka.Start(cfg, ignore)
-		time.Sleep(10 * time.Second)
-		if err := former.Stop(); err != nil {
-			t.Fatal(err)
-		}
-		stopped := time.Now()
-		time.Sleep(10 * time.Second)
-		if gap := capture.Last(job.began.All()).Sub(stopped); gap < 2*time.Second || gap > 3*time.Second {
-			t.Errorf("the next Lead began after %s, want 2 to 3 s", gap)
-		}
-	})
+	for _, phase := range []time.Duration{0, 1300 * time.Millisecond} {
+		membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+			kafka.CreateTopic("t", 2)
+			job := &slowJob{t: t}
+			cfg := member.Config{Group: "g", Topics: []string{"t"}}
+			cfg.Lead = job.lead
+			former := kafka.Start(cfg, ignore)
+			time.Sleep(5 * time.Second)
+			kafka.Start(cfg, ignore)
+			time.Sleep(10*time.Second + phase)
+			if err := former.Stop(); err != nil {
+				t.Fatal(err)
+			}
+			stopped := time.Now()
+			time.Sleep(10 * time.Second)
+			if gap := capture.Last(job.began.All()).Sub(stopped); gap < 2*time.Second || gap > 3*time.Second {
+				t.Errorf("the next Lead began after %s, want 2 to 3 s", gap)
+			}
+		})
+	}
 }
