@@ -50,7 +50,7 @@ var paces = map[string]pace{
 		session: 10 * time.Second, rebalance: 30 * time.Second, rest: 2 * time.Minute,
 		classic: time.Second, consumer: time.Second, candidate: 500 * time.Millisecond,
 	},
-	// The defaults of a Member and of brokers; classic is the pace of its own heartbeats. Faults can outlast request and rebalance timeouts.
+	// The defaults of a Member and of brokers; classic is its kgox.Settings.Pace. Faults can outlast request and rebalance timeouts.
 	"usual": {
 		session: 45 * time.Second, rebalance: 90 * time.Second, rest: 5 * time.Minute,
 		classic: 3 * time.Second, consumer: 5 * time.Second, candidate: 3 * time.Second,

@@ -34,13 +34,14 @@ func TestSoakLeadersOfAGroupNeverOverlap(t *testing.T) {
 	}
 }
 
-// With GROUPKIT_FIGURES this also checks the median failover time, minus broker delays: a session
-// and a second after a crash, and a second after a resignation. It is the median because a crash
+// With GROUPKIT_FIGURES this also checks the median failover time, minus broker delays: a session,
+// the successor's wait and a second after a crash, and a second after a resignation. It is the median because a crash
 // during a rebalance is detected later. The simulation checks these limits in every run.
 func TestSoakLeadersOfAnElectionNeverOverlap(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
-	within := map[string]time.Duration{"killed": sessionTimeout + time.Second, "resigned": time.Second}
+	const wait = heartbeatInterval + time.Second
+	within := map[string]time.Duration{"killed": sessionTimeout + wait + time.Second, "resigned": time.Second}
 	for name, inject := range map[string]fault{
 		"killed": killLeader, "cut off": partitionLeader, "stopped": pauseLeader, "work that outlasts its term": delayLeadReturn,
 		"killed between JoinGroup and SyncGroup": killWhileJoining, "stopped between JoinGroup and SyncGroup": pauseWhileJoining,

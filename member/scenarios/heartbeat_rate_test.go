@@ -30,12 +30,12 @@ func TestHeartbeatsOfALeaderAreAtMostFourPerSecond(t *testing.T) {
 		cfg := member.Config{Group: "g", Topics: []string{"t"}}
 		cfg.Lead = leadUntilCanceled
 		kafka.Start(cfg, ignore)
-		time.Sleep(20 * time.Second)
+		time.Sleep(20*time.Second + time.Millisecond)
 		var counter heartbeatCounter
 		counter.watch(kafka)
 		time.Sleep(30 * time.Second)
-		if got := counter.sent.Load(); got < 2*30 || got > 4*30 {
-			t.Errorf("got %d heartbeats in 30 s, want 2 to 4 per second", got)
+		if got := counter.sent.Load(); got < 3*30 || got > 4*30 {
+			t.Errorf("got %d heartbeats in 30 s, want 3 to 4 per second", got)
 		}
 	})
 }

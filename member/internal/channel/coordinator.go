@@ -46,10 +46,12 @@ var ErrUnavailable = errors.New("the coordinator is unavailable")
 type Route struct {
 	Channel  *Channel
 	Priority Priority
+	// MaxAge lets Renew reuse the response to a heartbeat that was sent less than this long ago.
+	MaxAge time.Duration
 }
 
 // Coordinator returns the route for a priority.
-func (c *Channel) Coordinator(priority Priority) Route { return Route{c, priority} }
+func (c *Channel) Coordinator(priority Priority) Route { return Route{Channel: c, Priority: priority} }
 
 // Request is Send for kmsg.Requestor.
 func (r Route) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
