@@ -65,10 +65,10 @@ func Elect(name string, cfg ElectionConfig) (*Election, error) {
 }
 
 // Leader returns the leader as of this process's last rebalance. It returns
-// false if there is none, or if the coordinator has been unresponsive for so
-// long that the leader may have changed. Processes learn of a change at
-// different times, so use the fencing token ([Leader.Fence]) to reject work by
-// a former leader.
+// false if there is none, if that was this process and its term has ended, or if
+// the coordinator has been unresponsive for so long that the leader may have
+// changed. Processes learn of a change at different times, so use the fencing
+// token ([Leader.Fence]) to reject work by a former leader.
 func (e *Election) Leader() (Leader, bool) {
 	leader, _ := e.leader()
 	return leader, leader.Member != ""
@@ -165,8 +165,8 @@ func (e *Election) SetPayload(payload []byte) error {
 }
 
 // Close leaves the election. If this process is the leader, Close first cancels
-// Lead and waits for it to return. Another candidate then takes over
-// immediately.
+// Lead and waits for it to return. Another candidate then takes over within
+// two heartbeat intervals plus 1 s.
 //
 // If ctx is canceled while Close waits, Close returns an error and continues in
 // the background. A ctx that is already canceled, such as that of a signal, does

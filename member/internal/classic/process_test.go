@@ -37,6 +37,8 @@ const (
 	sessionLease   = sessionTimeout - margin
 	rebalanceLease = rebalanceTimeout - margin
 
+	takeover = heartbeat + takeoverGrace // the wait of a term after the first generation
+
 	slow = 2 * time.Second // the delay of a slow response
 )
 
@@ -119,6 +121,7 @@ func (p *process) addOwner() *Owner {
 		Leaving:    func() bool { return false },
 		Ready:      ready,
 		Evicted:    p.evictions.Add,
+		Rejected:   func(error) {},
 		Assigned:   func([]byte, []assign.TopicPartitions, memberbytes.AssignmentNote) {},
 		StoreToken: func(*leadership.Term, func() (int32, []assign.TopicPartitions), func()) func() { return nil },
 	}

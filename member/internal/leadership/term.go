@@ -128,14 +128,15 @@ func (t *Term) Ready() bool {
 	return t.binding.Previous == nil || xsync.Closed(t.binding.Previous.done)
 }
 
-// Await waits for the previous term's Lead to return, and then for the delay unless t ends first.
+// Await waits for the previous term's Lead to return. It also waits until the delay has passed, unless t ends first.
 func (t *Term) Await(delay time.Duration) {
+	end := time.Now().Add(delay)
 	if previous := t.binding.Previous; previous != nil {
 		<-previous.done
 		t.binding.Previous = nil // or the chain would keep all terms alive
 	}
-	if delay > 0 {
-		xtime.Sleep(t.ctx, delay)
+	if left := time.Until(end); left > 0 {
+		xtime.Sleep(t.ctx, left)
 	}
 }
 
@@ -253,7 +254,7 @@ func (t *Term) Check(ctx context.Context) error {
 		}
 		// The JoinGroup response with the new generation is in flight.
 		select {
-		case <-time.After(t.binding.Source.Settings.Heartbeat / 10):
+		case <-time.After(t.binding.Source.Settings.Pace() / 10):
 		case <-t.ctx.Done():
 		case <-ctx.Done():
 			return fmt.Errorf("the coordinator of group %q did not confirm in time that member %q still leads: %w", t.info.Group, t.info.Member, context.Cause(ctx))
