@@ -268,7 +268,7 @@ func (w *Writer) checkDeadLetterTopic(ctx context.Context) error {
 				return err
 			}
 		}
-		if !xtime.Sleep(ctx, w.settings.Heartbeat) {
+		if !xtime.Sleep(ctx, w.settings.Pace()) {
 			return nil
 		}
 	}
