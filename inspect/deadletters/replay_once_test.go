@@ -1,6 +1,7 @@
 package deadletters_test
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -25,8 +26,8 @@ func TestReplaySkipsWhatOtherReplaysHaveSent(t *testing.T) {
 			t.Errorf("disjoint filter: got warnings %v, want none", plan.Warnings)
 		}
 		rest := b.replay(t, deadletters.Request{})
-		if !slices.Equal(codes(rest.Warnings), []string{"SENT_BEFORE"}) || !strings.HasSuffix(rest.Warnings[0].Message, first) {
-			t.Errorf("got warnings %v, want SENT_BEFORE with the group %s", rest.Warnings, first)
+		if !slices.Equal(codes(rest.Warnings), []string{"SENT_BEFORE"}) || !strings.Contains(rest.Warnings[0].Message, first) {
+			t.Fatalf("got warnings %v, want SENT_BEFORE with the group %s", rest.Warnings, first)
 		}
 		if sent := len(kafka.Records("billing.replay")); !rest.Data.Done || rest.Data.Letters != 19 || sent != 20 {
 			t.Errorf("got %+v and %d records in total, want 19 more records and 20 in total", rest.Data, sent)
@@ -36,6 +37,25 @@ func TestReplaySkipsWhatOtherReplaysHaveSent(t *testing.T) {
 		}
 		if again := b.plan(t, one); again.Data.Letters != 1 {
 			t.Errorf("after deleting the progress: got %d records, want 1", again.Data.Letters)
+		}
+	})
+}
+
+func TestReplaySendsAgainWithoutTheGroupsThatItNames(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		b := &billing{client: withDeadLetters(t, kafka, 1, [][]byte{nil, nil})}
+		b.replay(t, deadletters.Request{ToOrigin: true})
+		other := deadletters.Request{ToOrigin: true, Filter: deadletters.Filter{Topic: "orders"}}
+		skipped := b.replay(t, other)
+		if !slices.Equal(codes(skipped.Warnings), []string{"SENT_BEFORE"}) {
+			t.Fatalf("got warnings %v, want SENT_BEFORE", skipped.Warnings)
+		}
+		named := regexp.MustCompile(`dead\.replay-[0-9a-f]+`).FindAllString(skipped.Warnings[0].Message, -1)
+		if _, err := kadm.NewClient(b.client).DeleteGroups(t.Context(), named...); err != nil {
+			t.Fatal(err)
+		}
+		if again := b.replay(t, other); again.Data.Sent != 2 {
+			t.Errorf("after deleting %v: got %d records sent, want 2", named, again.Data.Sent)
 		}
 	})
 }
