@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
@@ -44,7 +45,8 @@ func (in *Inspector) keepConsumers(ctx context.Context, details GroupDetails, gr
 			continue
 		}
 		delete(groups, name)
-		if why := whyUndetermined(group, details.WholeTopics); why != "" {
+		maySubscribe := slices.ContainsFunc(group.Members, func(m Member) bool { return hidesTopics(m) && !m.pattern.excludes(topic) })
+		if why := whyUndetermined(group, details.WholeTopics && maySubscribe); why != "" {
 			problems = append(problems, Problem{
 				Code: CodeRebalancing, Target: name,
 				Message: fmt.Sprintf("cannot determine whether the group %q consumes the topic %q: %s", name, topic, why),
@@ -112,4 +114,20 @@ func hidesTopics(m Member) bool { return m.Topics == nil }
 func isAssigned(m Member, names ...string) bool {
 	of := func(tp TopicPartitions) bool { return slices.Contains(names, tp.Topic) && len(tp.Partitions) > 0 }
 	return slices.ContainsFunc(m.Assigned, of) || slices.ContainsFunc(m.Target, of)
+}
+
+// A patternSubscription is a KIP-848 subscription with a regular expression, which can also name topics.
+type patternSubscription struct {
+	expression string
+	named      []string
+}
+
+// excludes reports whether the subscription is known not to cover a topic. Brokers match whole names, with the
+// RE2 syntax of package regexp. The receiver may be nil.
+func (s *patternSubscription) excludes(topic string) bool {
+	if s == nil || slices.Contains(s.named, topic) {
+		return false
+	}
+	isMatch, err := regexp.MatchString("^(?:"+s.expression+")$", topic)
+	return err == nil && !isMatch
 }

@@ -182,6 +182,7 @@ func consumerGroup(g kmsg.ConsumerGroupDescribeResponseGroup, coordinator int32)
 			member.Classic = new(m.MemberType == 0)
 		}
 		if pattern := m.SubscribedTopicRegex; pattern != nil && *pattern != "" {
+			member.pattern = &patternSubscription{expression: *pattern, named: m.SubscribedTopics}
 			warnings = append(warnings, Problem{
 				Code: CodeSubscribedByPattern, Target: g.Group,
 				Message: fmt.Sprintf("member %q of the group %q subscribes with the pattern %q; the broker does not report the matching topics", m.MemberID, g.Group, *pattern),

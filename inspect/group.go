@@ -128,6 +128,8 @@ type Member struct {
 	// nil if [GroupDetails.Lag] was not set, if the group does not use AutoBalance, or during a
 	// rebalance.
 	Load *MemberLoad `json:"load,omitempty"`
+
+	pattern *patternSubscription // nil unless the broker resolves a pattern for the member
 }
 
 // HoldUp is a member that a rebalance of a consumer or streams group is waiting for, because the

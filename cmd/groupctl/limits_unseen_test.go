@@ -78,6 +78,17 @@ func TestLimitsWaitForAGroupThatMayConsumeTheTopic(t *testing.T) {
 	})
 }
 
+func TestLimitsIgnoreAPatternThatExcludesTheTopic(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		empty := []drawnPartition{{Committed: noCommit}}
+		fake := serveGroup(t, &drawnGroup{Protocol: kip848Pattern, Reported: "Stable", HasNeighbor: true, Topics: []drawnTopic{
+			{Name: "topic-0", Access: mayRead, Partitions: empty},
+		}})
+		fake.run(t, "group", "list", "--topic", "other", "--max-lag", "0").wantCode(exit.OK)
+		fake.run(t, "group", "list", "--topic", "topic-0", "--max-lag", "0").wantCode(exit.Partial).wantStderr("by pattern")
+	})
+}
+
 func TestLimitsTellAHiddenTopicFromAnAbsentOne(t *testing.T) {
 	for topic, want := range map[string]int{"absent": exit.OK, "secret": exit.Partial} {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
