@@ -69,6 +69,21 @@ func decode(content []byte, unmarked transform.Transformer) (string, error) {
 	return string(text), err
 }
 
+// RejectNUL returns a reader of decoded text that fails at a NUL character, as [Decode] does. Logs are read without
+// it, because truncating a log can leave such characters.
+func RejectNUL(text io.Reader) io.Reader { return nulRejector{text} }
+
+type nulRejector struct{ text io.Reader }
+
+// Read implements io.Reader.
+func (r nulRejector) Read(p []byte) (int, error) {
+	n, err := r.text.Read(p)
+	if bytes.Contains(p[:n], []byte{0}) {
+		return 0, errNotText
+	}
+	return n, err
+}
+
 // Lines splits text at each LF, CR LF or CR.
 func Lines(text string) []string {
 	return strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n")

@@ -56,7 +56,11 @@ func TestAllEncodingsDecodeToTheSameText(t *testing.T) {
 
 func TestEncodingsWithNULAreRejectedByName(t *testing.T) {
 	for _, content := range []string{"\xFF\xFE\x00\x00a\x00\x00\x00", "\x00\x00\xFE\xFF\x00\x00\x00a", utf16Of("a=1", true), utf16Of("a=1", false)} {
-		for _, decode := range []func([]byte) (string, error){Decode, DecodeProperties} {
+		stream := func(content []byte) (string, error) {
+			text, err := io.ReadAll(RejectNUL(NewReader(strings.NewReader(string(content)))))
+			return string(text), err
+		}
+		for _, decode := range []func([]byte) (string, error){Decode, DecodeProperties, stream} {
 			if got, err := decode([]byte(content)); err == nil || !strings.Contains(err.Error(), "UTF-32, or UTF-16 without") {
 				t.Errorf("%q: got %q, %v; want an error that names the encodings", content, got, err)
 			}

@@ -41,7 +41,7 @@ func (in input) read(ctx context.Context, decode func(io.Reader) error) error {
 	file, err := textfile.Open(ctx, in.path, in.stdin)
 	if err == nil {
 		defer file.Close()
-		err = decode(http.MaxBytesReader(nil, file, maxFileBytes))
+		err = decode(textfile.RejectNUL(http.MaxBytesReader(nil, file, maxFileBytes)))
 	}
 	_, unreadable := errors.AsType[*os.PathError](err)
 	switch {
