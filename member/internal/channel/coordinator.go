@@ -46,7 +46,7 @@ var ErrUnavailable = errors.New("the coordinator is unavailable")
 type Route struct {
 	Channel  *Channel
 	Priority Priority
-	// MaxAge lets Renew reuse the response to a heartbeat that was sent less than this long ago.
+	// MaxAge lets Renew reuse the response to a successful heartbeat that was sent less than this long ago.
 	MaxAge time.Duration
 }
 

@@ -140,6 +140,25 @@ func TestRenewSharesOnlyAnEqualHeartbeat(t *testing.T) {
 	}
 }
 
+func TestRenewDoesNotReuseARejection(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		route := r.Coordinator(Urgent)
+		route.MaxAge = time.Second
+		renew := func() time.Time {
+			resp, err := route.Renew(t.Context(), &kmsg.HeartbeatRequest{Group: "g", MemberID: "unknown", Generation: 1})
+			if err != nil {
+				t.Fatal(err)
+			}
+			return resp.Sent
+		}
+		first := renew()
+		time.Sleep(100 * time.Millisecond)
+		if second := renew(); second.Equal(first) {
+			t.Error("got the previous response, want a new heartbeat")
+		}
+	})
+}
+
 func TestPoolRetriesASecondConnectionWhileAHeartbeatWaits(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
 		_, _ = r.heartbeat(t.Context())
