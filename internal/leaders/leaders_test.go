@@ -35,6 +35,7 @@ func TestSurveySelectsTheNewestResponse(t *testing.T) {
 		"a fenced follower":      {metadata(3, 1, 4), metadata(2, 1, 4), ""},
 		"a recreated topic":      {metadata(3, 1, 9), metadata(2, 2, 0), ""},
 		"a smaller new topic":    {metadata(3, 1, 9, 9), metadata(2, 2, 0), ""},
+		"a starting broker":      {metadata(0, 0), metadata(3, 1, 4), ""},
 		"an unknown epoch later": {metadata(3, 1, 4), metadata(2, 1, -1), ""},
 	} {
 		for _, pair := range [][2]*kmsg.MetadataResponse{{c.older, c.newer}, {c.newer, c.older}} {
