@@ -97,3 +97,24 @@ func TestLateStartOfANewPartitionIsItsFirstRecordAndKeepsTheMemberReady(t *testi
 		}
 	})
 }
+
+func TestLateStartWaitsForTheCoordinatorToMatchAPattern(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 1)
+		cfg := member.Config{Group: "g", Topics: []string{"^t$"}, GroupProtocol: member.ConsumerProtocol}
+		cfg.Client = []kgo.Opt{kgo.ConsumeRegex(), kgo.ConsumeStartOffset(offsets["end"])}
+		cfg.Logger = slog.New(slog.DiscardHandler)
+		handle := func(context.Context, []*kgo.Record) error { return nil }
+		kafka.Start(cfg, handle)
+		time.Sleep(10 * time.Second)
+		m := kafka.Start(cfg, handle) // a spare member gets the same empty assignment as one whose pattern is pending
+		time.Sleep(10 * time.Second)
+		if h := m.Health(); h.Owned != 0 || h.State != member.HealthStarting {
+			t.Errorf("got the health %q after 10 s without partitions, want starting", h)
+		}
+		time.Sleep(20 * time.Second)
+		if h := m.Health(); !h.Ready() {
+			t.Errorf("got the health %q after 30 s without partitions, want ready", h)
+		}
+	})
+}
