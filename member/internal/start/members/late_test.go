@@ -118,3 +118,18 @@ func TestLateStartWaitsForTheCoordinatorToMatchAPattern(t *testing.T) {
 		}
 	})
 }
+
+func TestLateStartIsNotAwaitedForAnOmittedPartition(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 2)
+		omit := kgo.AdjustFetchOffsetsFn(func(_ context.Context, starts map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
+			delete(starts["t"], 1)
+			return starts, nil
+		})
+		m := startAt(kafka, offsets["end"], omit)
+		time.Sleep(time.Minute)
+		if h := m.Health(); !h.Ready() {
+			t.Errorf("got the health %q, want ready", h)
+		}
+	})
+}
