@@ -10,7 +10,8 @@
 //	1  Kafka or local failure, for example no broker responds
 //	2  invalid usage; nothing was sent
 //	3  nothing that was requested exists
-//	4  a group exceeds --max-lag or --max-age
+//	4  a group exceeds --max-lag or --max-age, is still behind after group wait, or
+//	   impact finds a change unsafe
 //	5  a result with errors: data is missing, or a check of the cluster failed
 //
 // It supports plaintext, TLS and SASL (PLAIN, SCRAM, OAUTHBEARER and AWS_MSK_IAM), configured by

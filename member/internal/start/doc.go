@@ -8,7 +8,7 @@
 //
 // Each request has a short timeout. What the brokers do not report in time is left to kgo,
 // and the caller tries again. kgo never gets "the end", which moves while a leader is down,
-// but the time of the assignment.
+// but the time of the assignment. The exception is an offset that counts back from the end.
 //
 // An offset past the log's end counts as out of range only after several brokers were asked
 // for the leader. All methods are safe for concurrent use.

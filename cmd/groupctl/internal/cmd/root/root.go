@@ -58,7 +58,8 @@ Exit codes:
   1  Kafka or local failure
   2  invalid usage
   3  nothing that was requested exists
-  4  a group exceeds --max-lag or --max-age, or impact finds a change unsafe
+  4  a group exceeds --max-lag or --max-age, is still behind after group wait, or impact
+     finds a change unsafe
   5  a result with errors: data is missing, or a check of the cluster failed, as when a
      broker does not respond. Listing a fenced broker or an offline partition is not an error.
 
