@@ -145,6 +145,24 @@ func TestProbesAfterStallTimeout(t *testing.T) {
 	}
 }
 
+func TestProbesAreLiveAsSoonAsAStallEnds(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(100)
+		stallEnds := make(chan struct{})
+		m := w.start(member.Config{StallTimeout: 5 * time.Minute}, member.Each(func(ctx context.Context, r *kgo.Record) error {
+			<-stallEnds
+			return w.save(ctx, time.Second, r)
+		}))
+		time.Sleep(345 * time.Second)
+		w.wantProbes(m, false, false)
+		close(stallEnds)
+		time.Sleep(2500 * time.Millisecond)
+		if !m.Health().Live() {
+			w.Error("got a member that is not live, want a live one")
+		}
+	})
+}
+
 func TestProbesStayLiveUntilTheMemberHasClosed(t *testing.T) {
 	run(t, 1, func(w *world) {
 		w.produce(10)

@@ -2,6 +2,7 @@ package consume
 
 import (
 	"slices"
+	"time"
 
 	"github.com/groupkit/groupkit/member/internal/lifecycle"
 )
@@ -12,7 +13,7 @@ func (co *Consumer) Hangs() bool {
 	if suspended != nil || co.producerIsStuck.Load() {
 		return false
 	}
-	return slices.ContainsFunc(co.list(), (*partition).hangs)
+	return slices.ContainsFunc(co.list(), func(p *partition) bool { return p.hangs(co.cfg.StallTimeout) })
 }
 
 // checkProducer notes whether the client has had buffered records, but no result, since the last check. That covers
@@ -23,21 +24,22 @@ func (co *Consumer) checkProducer(settledBefore int64) (settled int64) {
 	return settled
 }
 
-func (p *partition) hangs() bool {
+// hangs checks the watchdog's reports again, because they outlast a stall until its next check.
+func (p *partition) hangs(timeout time.Duration) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.sinkWrites.stalled.Err != nil {
+	if p.sinkWrites.stalled.Err != nil && p.sinkWrites.silenceLocked(time.Now()) >= timeout {
 		return true
 	}
 	for ex := range p.executorsLocked() {
-		if ex.hangsLocked() {
+		if ex.hangsLocked(timeout) {
 			return true
 		}
 	}
 	return false
 }
 
-func (ex *executor) hangsLocked() bool {
+func (ex *executor) hangsLocked(timeout time.Duration) bool {
 	if ex.stalled == errPredecessor {
 		return ex.waits == errPredecessor
 	}
@@ -46,5 +48,7 @@ func (ex *executor) hangsLocked() bool {
 	if !runsUserCode || ex.stalled != lifecycle.ErrStalled {
 		return false
 	}
-	return c.output.writes == 0 && !c.AwaitsKafka.Load()
+	isSilent := c.Reports() == ex.seen && time.Since(ex.progress) >= timeout
+	awaitsKafka := c.output.writes > 0 || c.AwaitsKafka.Load()
+	return isSilent && !awaitsKafka
 }
