@@ -84,7 +84,8 @@ func TestOutageOfSomeKeysDelaysNoOthersInRandomCases(t *testing.T) {
 				func(key int) bool { return key == 1 || key == 5 },
 				func(key int) bool { return key%2 == 0 }, // a partition
 				func(key int) bool { return key%19 == 3 },
-			}[seed%4]
+				func(key int) bool { return key%32 < 24 }, // most shards
+			}[seed%5]
 			run(t, 2, func(w *world) {
 				var mu sync.Mutex
 				var longest time.Duration
@@ -112,6 +113,41 @@ func TestOutageOfSomeKeysDelaysNoOthersInRandomCases(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestOutageOfABurstOfKeysStarvesNoLaterKey(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.start(member.Config{Order: member.ByKey}, member.Each(func(ctx context.Context, r *kgo.Record) error {
+			if id(r) < 300 {
+				time.Sleep(5 * time.Millisecond)
+				return member.Unavailable(errDown)
+			}
+			return w.save(ctx, time.Millisecond, r)
+		}))
+		w.keyedTraffic(300, 100_000, time.Second)
+		w.keyedTraffic(2, 100_000, time.Minute)
+		time.Sleep(time.Minute)
+		w.wantEqual("saved records", len(w.saved()), 120)
+	})
+}
+
+func TestOutageOutlastsOutputToAnotherDestination(t *testing.T) {
+	run(t, 1, func(w *world) {
+		var calls counter
+		w.startWith(member.Config{Order: member.ByKey}, func(m *member.Member) member.Handler {
+			return member.Each(func(ctx context.Context, r *kgo.Record) error {
+				calls.add()
+				if err := m.Client().ProduceSync(ctx, output(r)).FirstErr(); err != nil {
+					return err
+				}
+				return member.Unavailable(errDown)
+			})
+		})
+		w.keyedTraffic(2, 100_000, time.Minute)
+		before := calls.get()
+		time.Sleep(time.Minute)
+		w.wantAtMost("calls in the second minute", calls.get()-before, 2*6)
+	})
 }
 
 func TestOutageIsLoggedOnceAMinuteWithACount(t *testing.T) {

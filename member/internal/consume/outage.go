@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// outageKeys is how many keys must be unavailable in a row before others are held back. Fewer may fail alone.
-const outageKeys = 3
+// outageKeys is, by lane, how many keys must be unavailable in a row before the lane is held back. If only a part of
+// the destination is down, short runs of failed first calls are common, and must not delay healthy keys.
+var outageKeys = [2]int{firstCalls: 20, retries: 3}
 
 // A lane is a kind of call that an outage holds back. Keys that are unavailable for long hold back only retries,
 // because they say little about other keys.
@@ -29,8 +30,8 @@ type outage struct {
 	ends   int    // counts them
 	failed [2]int // by lane: the records whose failure holds it back
 
-	waiting [2]list.List // by lane, of *outageWait
-	probes  int
+	waiting [2]list.List  // by lane, of *outageWait
+	probes  [2]int        // by lane
 	delay   time.Duration // between probes
 	last    lane          // of the last probe
 	timer   *time.Timer   // nil unless the next probe has yet to be due
@@ -50,7 +51,7 @@ type outageMark int
 // fail notes that a call in a lane has found the destination unavailable. backoff is called without the lock.
 func (o *outage) fail(l lane, mark *outageMark, backoff func(attempt int) time.Duration) {
 	o.mu.Lock()
-	attempt := o.probes + 1
+	attempt := o.probes[firstCalls] + o.probes[retries] + 1
 	o.mu.Unlock()
 	delay := backoff(attempt)
 
@@ -65,7 +66,7 @@ func (o *outage) fail(l lane, mark *outageMark, backoff func(attempt int) time.D
 			o.failed[firstCalls]++
 		}
 	}
-	if o.holdsLocked(retries) && o.probes == 0 && o.timer == nil {
+	if o.holdsLocked(retries) && o.probes == [2]int{} && o.timer == nil {
 		o.startTimerLocked()
 	}
 }
@@ -80,19 +81,19 @@ func (o *outage) end() {
 	o.hasFailures.Store(false)
 	o.ends++
 	o.failed = [2]int{}
-	o.probes = 0
+	o.probes = [2]int{}
 	if o.timer != nil {
 		o.timer.Stop()
 		o.timer = nil
 	}
 	for l := range o.waiting {
 		for o.waiting[l].Len() > 0 {
-			o.releaseLocked(lane(l), false)
+			o.releaseLocked(o.waiting[l].Front(), false)
 		}
 	}
 }
 
-func (o *outage) holdsLocked(l lane) bool { return o.failed[l] >= outageKeys }
+func (o *outage) holdsLocked(l lane) bool { return o.failed[l] >= outageKeys[l] }
 
 // enter returns nil if a call may begin. Otherwise the caller must wait, or leave.
 func (o *outage) enter(l lane) *outageWait {
@@ -129,13 +130,19 @@ func (o *outage) probeLocked() {
 		return
 	}
 	o.last = next
-	o.probes++
-	o.releaseLocked(next, true)
+	// A burst of unavailable keys can fill either end of a lane, so the ends take turns too.
+	probe := o.waiting[next].Back()
+	if o.probes[next]%2 == 1 {
+		probe = o.waiting[next].Front()
+	}
+	o.probes[next]++
+	o.releaseLocked(probe, true)
 	o.startTimerLocked()
 }
 
-func (o *outage) releaseLocked(l lane, isProbe bool) {
-	w := o.waiting[l].Remove(o.waiting[l].Front()).(*outageWait)
+func (o *outage) releaseLocked(element *list.Element, isProbe bool) {
+	w := element.Value.(*outageWait)
+	o.waiting[w.lane].Remove(element)
 	w.isProbe = isProbe
 	close(w.over)
 }
