@@ -247,11 +247,6 @@ func TestKgoBuffersOnTheProducingGoroutineAndKeepsAReplacedContext(t *testing.T)
 	})
 }
 
-// partitionedCounter counts the records that kgo has partitioned.
-type partitionedCounter struct{ atomic.Int32 }
-
-func (c *partitionedCounter) OnProduceRecordPartitioned(*kgo.Record, int32) { c.Add(1) }
-
 // keyCounter counts the values that are requested from it.
 type keyCounter struct {
 	context.Context
