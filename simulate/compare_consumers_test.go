@@ -18,6 +18,7 @@ type consumer func(ctx context.Context, r *comparedRun, h *Host, opts []kgo.Opt)
 // runMember is a Member in the drawn configuration, with the checks of terms and ownership.
 func runMember(ctx context.Context, r *comparedRun, h *Host, opts []kgo.Opt) {
 	cfg := member.Config{Group: "g", Topics: []string{"t"}, Client: opts, HandOver: r.handOver, AutoBalance: r.autoBalance}
+	cfg.Logger = silent
 	cfg.OnEvent = func(e member.Event) { r.t.Logf("%s: %s", h.Name, describe(e)) }
 	if r.kip848 {
 		cfg.GroupProtocol = member.ConsumerProtocol

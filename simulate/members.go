@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -96,6 +97,7 @@ func (h *Host) start(cfg member.Config, run func(context.Context, *member.Member
 	h.c.scrambleConfig(&cfg)
 	m := &Member{closed: make(chan error, 1), host: h, warmUp: cfg.WarmUp, returned: make(chan struct{})}
 	m.on(h, &cfg.OnEvent)
+	cfg.Logger = cmp.Or(cfg.Logger, silent)
 	if cfg.GroupProtocol == member.ClassicProtocol {
 		cfg.Lead = h.leads(cfg.Lead)
 	}
@@ -117,6 +119,9 @@ func (h *Host) start(cfg member.Config, run func(context.Context, *member.Member
 	return m
 }
 
+// silent is the default logger, because the recorders have the events.
+var silent = slog.New(slog.DiscardHandler)
+
 // Elect starts a candidate on the host. The scenario closes it.
 func (h *Host) Elect(name string, cfg member.ElectionConfig) *Election {
 	h.c.t.Helper()
@@ -124,6 +129,7 @@ func (h *Host) Elect(name string, cfg member.ElectionConfig) *Election {
 	cfg.Lead = h.leads(cfg.Lead)
 	e := &Election{}
 	e.on(h, &cfg.OnEvent)
+	cfg.Logger = cmp.Or(cfg.Logger, silent)
 	var err error
 	if e.Election, err = member.Elect(name, cfg); err != nil {
 		h.c.t.Fatalf("%s: %v", h.Name, err)
@@ -143,6 +149,7 @@ func (h *Host) Hook(cfg member.HooksConfig, opts ...kgo.Opt) *Hooked {
 	h.c.scrambleHooks(&cfg)
 	k := &Hooked{}
 	k.on(h, &cfg.OnEvent)
+	cfg.Logger = cmp.Or(cfg.Logger, silent)
 	var err error
 	if k.Hooks, err = member.NewHooks(cfg); err != nil {
 		h.c.t.Fatalf("%s: %v", h.Name, err)

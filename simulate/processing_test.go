@@ -181,6 +181,7 @@ func TestARemovedMemberOverwritesNoCommit(t *testing.T) {
 		cfg := on
 		cfg.Group, cfg.Topics, cfg.Client = "g", []string{"t"}, slices.Concat(host.Opts(), on.Client)
 		events.on(host, &cfg.OnEvent)
+		cfg.Logger = silent
 		first, err := member.New(cfg)
 		if err != nil {
 			t.Fatal(err)

@@ -214,6 +214,7 @@ func (w *randomRun) elect(p *runProcess) {
 		Priority: p.priority, Observer: p.observer, SessionTimeout: w.session, HeartbeatInterval: w.candidate,
 		TakeoverDelay: w.takeoverDelay(),
 		OnEvent:       func(e member.Event) { w.event(p, e) },
+		Logger:        silent,
 	}
 	if w.stepsDown {
 		w.addStepDown(p, &cfg)
@@ -244,7 +245,7 @@ func (w *randomRun) options(p *runProcess) []kgo.Opt {
 }
 
 func (w *randomRun) hooksConfig(p *runProcess) member.HooksConfig {
-	cfg := member.HooksConfig{Traits: p.traits, OnEvent: func(e member.Event) { w.event(p, e) }}
+	cfg := member.HooksConfig{Traits: p.traits, Logger: silent, OnEvent: func(e member.Event) { w.event(p, e) }}
 	if p.canLead() {
 		cfg.Hold.For = w.holdFor()
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"os"
 	"sync"
@@ -186,12 +187,15 @@ func (a atJoin) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) 
 	}
 }
 
+// silent keeps stderr empty, where any output fails the test. The ledger has the events.
+var silent = slog.New(slog.DiscardHandler)
+
 func (s *child) startElection() {
 	var err error
 	s.el, err = member.Elect(s.cfg.Group, member.ElectionConfig{
 		Client:  s.opts(),
 		Payload: fmt.Append(nil, s.cfg.Process),
-		Lead:    s.lead, OnEvent: s.event, NoTakeover: true,
+		Lead:    s.lead, OnEvent: s.event, Logger: silent, NoTakeover: true,
 		SessionTimeout: sessionTimeout, RebalanceTimeout: rebalanceTimeout, HeartbeatInterval: heartbeatInterval,
 	})
 	if err != nil {
@@ -202,7 +206,7 @@ func (s *child) startElection() {
 func (s *child) hooksConfig() member.HooksConfig {
 	return member.HooksConfig{
 		Protocols: []member.Protocol{{Assignor: assign.Balanced{}}},
-		Lead:      s.lead, OnEvent: s.event,
+		Lead:      s.lead, OnEvent: s.event, Logger: silent,
 	}
 }
 
@@ -220,7 +224,7 @@ func (s *child) startMember() {
 		HooksConfig: s.hooksConfig(), Client: s.consumerOpts(),
 	}
 	if s.cfg.KIP848 {
-		cfg.GroupProtocol, cfg.HooksConfig = member.ConsumerProtocol, member.HooksConfig{OnEvent: s.event}
+		cfg.GroupProtocol, cfg.HooksConfig = member.ConsumerProtocol, member.HooksConfig{OnEvent: s.event, Logger: silent}
 	}
 	var err error
 	if s.member, err = member.New(cfg); err != nil {

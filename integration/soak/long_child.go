@@ -59,6 +59,7 @@ func (s *child) runLong() {
 	if s.cfg.KIP848 {
 		cfg.GroupProtocol = member.ConsumerProtocol
 	}
+	cfg.Logger = silent
 	cfg.OnEvent = func(e member.Event) {
 		if e.Kind == member.EventAssigned {
 			tell(longReport{Assigned: e.Generation})

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"strings"
 	"sync"
@@ -75,6 +76,7 @@ func Consume(ctx context.Context, cfg ProcessConfig, send func(Report)) error {
 		Group: cfg.Group, Topics: []string{cfg.Topic},
 		HooksConfig: member.HooksConfig{
 			Protocols: []member.Protocol{{Assignor: assign.Balanced{}}},
+			Logger:    slog.New(slog.DiscardHandler),
 			OnEvent:   func(e member.Event) { send(Report{Event: e.Kind, Member: e.Member}) },
 			Lead: func(ctx context.Context, term member.Term) error {
 				send(Report{Lead: "begin", Member: term.Member})

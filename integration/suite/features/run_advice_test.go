@@ -3,7 +3,6 @@ package features
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -54,7 +53,9 @@ func TestAdviceCuresARejectedDeadLetterRecord(t *testing.T) {
 				if config.stops {
 					m.Resume(source, 0) // repeatedly, because the leader learns of the change later
 				}
-				return harness.CommittedSum(t, c, group) == 1 && m.Health().Err == nil, fmt.Sprint(m.Health())
+				health := m.Health() // which is starting, because the handler has finished no record
+				isCured := len(health.Stalled) == 0 && !strings.Contains(health.String(), config.name)
+				return harness.CommittedSum(t, c, group) == 1 && isCured, health.String()
 			})
 		})
 	}
