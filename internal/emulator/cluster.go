@@ -1,6 +1,7 @@
 package emulator
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"sync"
@@ -33,8 +34,8 @@ type Config struct {
 	// OffsetsPartition maps a group to its partition of __consumer_offsets. Use inspect.OffsetsPartition.
 	OffsetsPartition func(group string, partitions int32) int32
 	// OnGeneration is called when a classic group starts a generation, before any member gets its
-	// JoinGroup response. Calls do not overlap and block all rebalances. It must not call
-	// [Cluster.ResetGroup].
+	// JoinGroup response, and within 200 ms after the group becomes empty. Calls do not overlap and
+	// block all rebalances. It must not call [Cluster.ResetGroup].
 	OnGeneration func(Generation)
 }
 
@@ -56,15 +57,18 @@ type Partition struct {
 
 // Cluster is a running cluster. Its methods are safe for concurrent use.
 type Cluster struct {
-	config     Config
-	fake       *kfake.Cluster
-	network    kfake.VirtualNetwork
-	offsetsLog *kgo.Client // writes to __consumer_offsets
-	started    time.Time
-	brokers    []int32
-	endpoints  map[int32]endpoint // read-only once clients connect
-	listeners  []net.Listener
-	accepting  sync.WaitGroup
+	config    Config
+	fake      *kfake.Cluster
+	network   kfake.VirtualNetwork
+	direct    *kgo.Client // bypasses the proxies
+	started   time.Time
+	brokers   []int32
+	endpoints map[int32]endpoint // read-only once clients connect
+	listeners []net.Listener
+	accepting sync.WaitGroup
+
+	watching     sync.WaitGroup
+	stopWatching context.CancelFunc
 
 	groupsMu sync.Mutex // held during OnGeneration, so it is never taken under mu
 	groups   map[string]*group
@@ -72,6 +76,7 @@ type Cluster struct {
 	mu          sync.Mutex
 	metadata    Metadata
 	stopped     map[int32]time.Time // by broker
+	held        map[string]int      // the JoinGroup and SyncGroup requests in flight, by member ID
 	connections map[*connection]struct{}
 }
 
@@ -83,6 +88,7 @@ func Start(config Config) (*Cluster, error) {
 	c := &Cluster{
 		config: config, started: time.Now(), metadata: Metadata{Controller: 1, ControllerEpoch: 1},
 		endpoints: map[int32]endpoint{}, groups: map[string]*group{}, stopped: map[int32]time.Time{}, connections: map[*connection]struct{}{},
+		held: map[string]int{},
 	}
 	for id := int32(1); id <= config.Brokers; id++ {
 		c.brokers = append(c.brokers, id)
@@ -105,13 +111,16 @@ func Start(config Config) (*Cluster, error) {
 	}
 	err = c.fake.CreateTopic(offsetsTopic, offsetsPartitions, map[string]string{"kfake.is_internal": "true"})
 	if err == nil {
-		c.offsetsLog, err = kgo.NewClient(kgo.SeedBrokers(c.fake.ListenAddrs()...), kgo.Dialer(c.network.DialContext),
+		c.direct, err = kgo.NewClient(kgo.SeedBrokers(c.fake.ListenAddrs()...), kgo.Dialer(c.network.DialContext),
 			kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.DisableIdempotentWrite(), kgo.DisableClientMetrics())
 	}
 	if err != nil {
 		c.fake.Close()
 		return nil, fmt.Errorf("cannot start the embedded cluster: %w", err)
 	}
+	ctx, cancel := context.WithCancel(context.Background())
+	c.stopWatching = cancel
+	c.watching.Go(func() { c.watchSessions(ctx) })
 	return c, nil
 }
 
@@ -199,9 +208,11 @@ func (c *Cluster) Close() {
 		listener.Close()
 	}
 	c.accepting.Wait()
+	c.stopWatching()
+	c.watching.Wait()
 	for _, id := range c.brokers {
 		c.Stop(id)
 	}
-	c.offsetsLog.Close()
+	c.direct.Close()
 	c.fake.Close()
 }

@@ -19,7 +19,8 @@ const syncTimeout = 4 * time.Second
 type Generation struct {
 	Group  string
 	Number int32
-	// Clients are the client IDs of the members in join order. The first is the leader.
+	// Clients are the client IDs of the members in join order. The first is the leader. An empty
+	// group has none.
 	Clients []string
 	// NewLeader is set if another member led the previous generation, or if there was none.
 	NewLeader bool
@@ -99,6 +100,8 @@ func (c *Cluster) joinGroup(conn call, request *kmsg.JoinGroupRequest) (kmsg.Res
 		}
 		request.MemberID = response.(*kmsg.JoinGroupResponse).MemberID
 	}
+	release := c.holdSession(request.MemberID)
+	defer release()
 	c.recordJoin(request, conn.clientID)
 	response, err := conn.forward(request)
 	if err != nil {
@@ -205,6 +208,8 @@ func (c *Cluster) ResetGroup(name string) {
 
 // syncGroup waits for the leader's assignment, and forwards the request with it.
 func (c *Cluster) syncGroup(conn call, request *kmsg.SyncGroupRequest) (kmsg.Response, error) {
+	release := c.holdSession(request.MemberID)
+	defer release()
 	members := membersByKey(c.fake.GroupInfo(request.Group))
 	c.groupsMu.Lock()
 	g := c.groups[request.Group]
@@ -227,7 +232,7 @@ func (c *Cluster) syncGroup(conn call, request *kmsg.SyncGroupRequest) (kmsg.Res
 	ctx, cancel := context.WithTimeout(context.Background(), syncTimeout)
 	defer cancel()
 	if leads { // as in Kafka, the record is written before any member gets its assignment
-		if err := c.offsetsLog.ProduceSync(ctx, record).FirstErr(); err != nil {
+		if err := c.direct.ProduceSync(ctx, record).FirstErr(); err != nil {
 			return nil, fmt.Errorf("write to %s: %w", offsetsTopic, err)
 		}
 	}

@@ -11,5 +11,6 @@
 //
 // Limits: replicas share one log, so records that an unclean election would lose stay readable. A
 // former partition leader still serves clients until they refresh their metadata. __consumer_offsets
-// holds the rebalances of classic groups, but no offset commits.
+// holds the rebalances of classic groups, but no offset commits. A write does not wait for the in-sync
+// replicas, so it succeeds even if one of them is stopped.
 package emulator
