@@ -26,6 +26,7 @@ const (
 	AllowUnclean   Verb = "unclean"  // On
 	ElectPreferred Verb = "prefer"   // runs a preferred leader election
 	Visit          Verb = "visit"    // To: the ID of one of Steps; restarts every stopped broker and member
+	Show           Verb = "show"     // To: as for Visit, but the cluster stays as it is
 	Advance        Verb = "go"       // the tour's next action
 )
 
@@ -78,6 +79,8 @@ func (e *Engine) do(a Action) error {
 		return e.advance()
 	case Visit:
 		return e.visit(a.To)
+	case Show:
+		return e.show(a.To)
 	case Stop:
 		return e.changeMember(a)
 	case Kill, Cut, Revive:
@@ -98,54 +101,10 @@ func (e *Engine) do(a Action) error {
 		return e.restart(g, a)
 	case AddGroup:
 		return e.addGroup(a.Group)
-	case AllowUnclean:
-		e.allowUnclean(a.On)
-		return nil
-	case ElectPreferred:
-		e.mu.Lock()
-		e.applyLocked(predict.ElectPreferred())
-		e.mu.Unlock()
-		e.emulated.DisconnectClients() // clients reconnect to the new leaders
-		return nil
+	case AllowUnclean, ElectPreferred:
+		return e.requestElection(a)
 	}
 	return invalidAction("there is no action %q", a.Do)
-}
-
-func (e *Engine) changeBroker(a Action) error {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	was, ok := e.conditions[a.Broker]
-	switch {
-	case !ok:
-		return invalidAction("there is no broker %d", a.Broker)
-	case (a.Do == Revive) == (was == Up):
-		return invalidAction("broker %d is %s", a.Broker, was)
-	case a.Do == Revive:
-		e.conditions[a.Broker] = Up
-		e.emulated.Restart(a.Broker)
-		e.emitLocked(AboutAction, fmt.Sprintf("Broker %d restarts and catches up with the partition leaders.", a.Broker))
-		e.applyLocked(predict.Return(a.Broker))
-		return nil
-	case a.Do == Kill:
-		e.conditions[a.Broker] = Killed
-		e.emitLocked(AboutAction, fmt.Sprintf("Broker %d is killed; the failure is detected when its session times out.", a.Broker))
-	default:
-		e.conditions[a.Broker] = CutOff
-		e.emitLocked(AboutAction, fmt.Sprintf("Broker %d is disconnected from the network; the cluster treats it as failed.", a.Broker))
-	}
-	e.replicated[a.Broker] = e.written
-	for i := range e.cluster.Voters { // it stops voting immediately
-		if e.cluster.Voters[i].ID == a.Broker {
-			e.cluster.Voters[i].Down = true
-		}
-	}
-	e.after(brokerSession, func() {
-		if e.conditions[a.Broker] != Up {
-			e.applyLocked(predict.Crash(a.Broker))
-		}
-	})
-	e.emulated.Stop(a.Broker)
-	return nil
 }
 
 // after calls f with the lock held once d has passed, unless the engine is closed first.
@@ -185,15 +144,19 @@ func (e *Engine) changeMember(a Action) error {
 	}
 	switch {
 	case a.Do == Revive:
+		text := p.name + " restarts."
+		if was == CutOff {
+			text = p.name + " is reconnected."
+		}
 		p.host.reconnect()
 		p.condition = Up
-		e.emitLocked(AboutAction, fmt.Sprintf("%s rejoins %s.", p.name, g.name))
+		e.emitLocked(AboutAction, text)
 	case a.Do == Stop:
 		p.condition = Stopped
 		e.emitLocked(AboutAction, fmt.Sprintf("%s shuts down gracefully: it commits its offsets and leaves the group.", p.name))
 	case a.Do == Kill:
 		p.condition = Killed
-		e.emitLocked(AboutAction, fmt.Sprintf("%s is killed; the coordinator evicts it after the session timeout of %.0f seconds.", p.name, e.session.Seconds()))
+		e.emitLocked(AboutAction, fmt.Sprintf("%s is killed. A coordinator evicts a member after %.0f seconds without a heartbeat.", p.name, e.session.Seconds()))
 	default:
 		p.condition = CutOff
 		e.emitLocked(AboutAction, fmt.Sprintf("%s is disconnected from the network; it keeps running, but its heartbeats fail.", p.name))
@@ -224,7 +187,7 @@ func (e *Engine) addMember(g *consumerGroup) error {
 		e.mu.Unlock()
 		return invalidAction("the demo has at most %d members", len(names))
 	}
-	e.emitLocked(AboutAction, fmt.Sprintf("%s joins %s.", names[i], g.name))
+	e.emitLocked(AboutAction, fmt.Sprintf("%s starts as a member of %s.", names[i], g.name))
 	e.mu.Unlock()
 	return e.join(g, names[i])
 }
@@ -262,8 +225,8 @@ func (e *Engine) addGroup(name string) error {
 func (e *Engine) emitCoordinatorLocked(name string) {
 	partition := e.offsetsPartitionLocked(name).Partition
 	text := fmt.Sprintf("The group id %s hashes to partition %d of %s, which has no leader, so the group has no coordinator.", name, partition, predict.OffsetsTopic)
-	if id := e.offsetsPartitionLocked(name).Leader; id != predict.NoLeader {
-		text = fmt.Sprintf("Broker %d is the coordinator of %s, because the group id hashes to partition %d of %s, which it leads.", id, name, partition, predict.OffsetsTopic)
+	if id := servingLeader(e.cluster, e.offsetsPartitionLocked(name)); id != nil {
+		text = fmt.Sprintf("Broker %d is the coordinator of %s, because the group id hashes to partition %d of %s, which it leads.", *id, name, partition, predict.OffsetsTopic)
 	}
 	e.emitLocked(AboutCoordinator, text)
 }

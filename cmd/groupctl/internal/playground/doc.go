@@ -8,5 +8,6 @@
 // cluster instead, and never stops its brokers.
 //
 // [Engine.Do] applies an action, and [Engine.Next] returns the resulting state and events. [Steps]
-// defines the tour, which [Advance] advances.
+// defines the tour, which [Advance] advances. Each step derives its sentences and its next action from
+// the state, because the user may also act outside the tour.
 package playground

@@ -8,9 +8,42 @@ import (
 	"github.com/groupkit/groupkit/internal/emulator"
 )
 
-func (e *Engine) allowUnclean(on bool) {
+// A history holds the facts about a partition of the topic that its metadata lacks.
+type history struct {
+	leader     int32           // the last broker that served as its leader
+	replicated map[int32]int64 // the records that each replica had when it was last in the ISR
+	election   election        // the last successful one
+}
+
+// An election gave a partition a new leader.
+type election struct {
+	predict.Change
+	lost    int64 // records
+	version int64 // of the state before it
+}
+
+// outsideISR reports whether the new leader was not in the ISR.
+func (e election) outsideISR() bool {
+	return e.Reason == predict.RuleELR || e.Reason == predict.RuleLastKnownLeader || e.Reason == predict.RuleUnclean
+}
+
+// requestElection applies an administrator's action, which only a controller can serve.
+func (e *Engine) requestElection(a Action) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	switch {
+	case e.cluster.Controller == nil:
+		return invalidAction("there is no controller; start a majority of the brokers first")
+	case a.Do == AllowUnclean:
+		e.allowUncleanLocked(a.On)
+	default:
+		e.applyLocked(predict.ElectPreferred())
+		e.emulated.DisconnectClients() // clients reconnect to the new leaders
+	}
+	return nil
+}
+
+func (e *Engine) allowUncleanLocked(on bool) {
 	e.unclean = on
 	for i := range e.cluster.Partitions {
 		if p := &e.cluster.Partitions[i]; p.Topic == e.topic {
@@ -40,8 +73,10 @@ func (e *Engine) applyLocked(step predict.Step) {
 	e.electControllerLocked(before.Controller, outcome.Controller)
 	for _, change := range outcome.Partitions {
 		e.leaderEpochs[change.TopicPartition]++
-		if change.Topic == e.topic {
-			e.emitLocked(AboutPartition, e.explainLocked(change))
+	}
+	for _, p := range before.Partitions {
+		if p.Topic == e.topic {
+			e.reportPartitionLocked(before, p, outcome.Partitions)
 		}
 	}
 	for _, change := range outcome.Coordinators {
@@ -54,6 +89,28 @@ func (e *Engine) applyLocked(step predict.Step) {
 	}
 	e.publishLocked()
 	e.notifyLocked()
+}
+
+// reportPartitionLocked reports a partition's new leader, or a new reason why it has none. was is the
+// partition in the cluster before.
+func (e *Engine) reportPartitionLocked(before predict.Cluster, was predict.Partition, changes []predict.Change) {
+	h := &e.histories[was.Partition]
+	for _, id := range was.ISR {
+		h.replicated[id] = e.written[was.Partition]
+	}
+	offline := explainOffline(e.cluster, e.partitionLocked(was.Topic, was.Partition), h.leader)
+	if offline != "" && offline != explainOffline(before, was, h.leader) {
+		e.emitLocked(AboutPartition, offline)
+	}
+	for _, change := range changes {
+		if change.Topic != was.Topic || change.Partition != was.Partition || change.To == nil {
+			continue
+		}
+		leader := *change.To
+		h.election = election{Change: change, lost: e.written[was.Partition] - h.replicated[leader], version: e.version}
+		e.emitLocked(AboutPartition, explainElection(h.election, h.leader, e.conditions[leader]))
+		h.leader = leader
+	}
 }
 
 // publishLocked makes the emulated brokers report the results of the elections.
@@ -74,6 +131,11 @@ func (e *Engine) publishLocked() {
 		})
 	}
 	e.emulated.SetMetadata(metadata)
+	for _, b := range e.cluster.Brokers {
+		if e.conditionLocked(b.ID) == Up { // as in Kafka, a broker accepts clients only once it has registered
+			e.emulated.Restart(b.ID)
+		}
+	}
 }
 
 // electControllerLocked picks a random winner among the candidates, as the outcome in Kafka is
@@ -92,22 +154,4 @@ func (e *Engine) electControllerLocked(before *int32, c predict.Controller) {
 		e.controllerEpoch++
 		e.emitLocked(AboutController, fmt.Sprintf("Broker %d is the new controller: it won the votes of a majority of the %d voters.", winner, len(c.Quorum.Voters)))
 	}
-}
-
-func (e *Engine) explainLocked(c predict.Change) string {
-	name := fmt.Sprintf("%s-%d", c.Topic, c.Partition)
-	if c.To == nil {
-		if c.Reason == predict.RuleNoQuorum {
-			return name + " has no leader, because there is no controller to elect one."
-		}
-		return name + " has no leader, because no in-sync replica is running."
-	}
-	why := map[predict.Rule]string{
-		predict.RulePreferred:       "because it is the preferred replica",
-		predict.RuleInSync:          "because it is the first running replica in the ISR",
-		predict.RuleELR:             "because it is an eligible leader replica (ELR)",
-		predict.RuleLastKnownLeader: "because it is the last known leader",
-		predict.RuleUnclean:         fmt.Sprintf("because unclean election is enabled; %d records that it never replicated are lost", e.written[c.Partition]-e.replicated[*c.To][c.Partition]),
-	}[c.Reason]
-	return fmt.Sprintf("Broker %d is the new leader of %s, %s.", *c.To, name, why)
 }

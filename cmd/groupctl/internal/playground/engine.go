@@ -17,6 +17,8 @@ import (
 
 const (
 	partitions = emulator.Partitions
+	// firstMembers is the size of the group when the tour starts.
+	firstMembers = 3
 
 	// brokerSession is broker.session.timeout.ms. It is shorter than memberSession, so that members
 	// survive a coordinator failover, as in Kafka.
@@ -54,7 +56,7 @@ type Engine struct {
 	groups          []*consumerGroup
 	written         [partitions]int64
 	leaderEpochs    map[predict.TopicPartition]int32
-	replicated      map[int32][partitions]int64 // the records that each broker had when it stopped
+	histories       [partitions]history
 	events          []Event
 	version         int64
 	changed         chan struct{}
@@ -80,6 +82,9 @@ func Start(brokers int) (*Engine, error) {
 	}
 	for _, p := range metadata.Partitions {
 		e.cluster.Partitions = append(e.cluster.Partitions, predict.Partition{Topic: p.Topic, Partition: p.Number, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR, MinISR: 1})
+		if p.Topic == e.topic {
+			e.histories[p.Number] = history{leader: p.Leader, replicated: map[int32]int64{}}
+		}
 	}
 	return e, nil
 }
@@ -88,7 +93,7 @@ func newEngine(topic string, session, actionTimeout time.Duration) *Engine {
 	return &Engine{
 		topic: topic, session: session, actionTimeout: actionTimeout, version: 1,
 		began: time.Now(), acting: make(chan struct{}, 1), closed: make(chan struct{}), changed: make(chan struct{}),
-		conditions: map[int32]Condition{}, replicated: map[int32][partitions]int64{}, leaderEpochs: map[predict.TopicPartition]int32{},
+		conditions: map[int32]Condition{}, leaderEpochs: map[predict.TopicPartition]int32{},
 	}
 }
 
@@ -125,7 +130,7 @@ func (e *Engine) Begin(ctx context.Context) error {
 		if _, err := e.Await(ctx, State.Settled); err != nil {
 			return fmt.Errorf("group %s did not finish rebalancing: %w", group, err)
 		}
-		if added == 2 {
+		if added == firstMembers-1 {
 			return nil
 		}
 		if err := e.Do(ctx, Action{Do: AddMember, Group: group}); err != nil {
@@ -176,7 +181,7 @@ func (e *Engine) client(dial Dialer, name string) []kgo.Opt {
 	}
 }
 
-// write produces a record to each partition at every tick, until the engine is closed.
+// write produces a record to each available partition at every tick, until the engine is closed.
 func (e *Engine) write(producer *kgo.Client) {
 	defer producer.Close()
 	ticker := time.NewTicker(produceInterval)
@@ -188,6 +193,9 @@ func (e *Engine) write(producer *kgo.Client) {
 		case <-ticker.C:
 		}
 		for p := range int32(partitions) {
+			if !e.acceptsWrites(p) {
+				continue
+			}
 			producer.TryProduce(context.Background(), &kgo.Record{Topic: e.topic, Partition: p, Value: []byte("an order")}, func(r *kgo.Record, err error) {
 				if err == nil {
 					e.mu.Lock()

@@ -191,7 +191,7 @@ func TestAnUncleanElection(t *testing.T) {
 		if lost == 0 {
 			t.Error("got no records written while the first replica was down, want some")
 		}
-		wantEvent(t, e, fmt.Sprintf("because unclean election is enabled; %d records that it never replicated are lost", lost))
+		wantEvent(t, e, fmt.Sprintf("because unclean election is enabled. The partition lost %d records", lost))
 	})
 }
 

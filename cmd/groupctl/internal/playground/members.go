@@ -143,7 +143,7 @@ func (e *Engine) lead(ctx context.Context, p *participant, term member.Term) err
 	}
 	report(true, fmt.Sprintf("Lead starts on %s with fencing token %d.", p.name, term.FencingToken().Number))
 	<-ctx.Done()
-	report(false, fmt.Sprintf("Lead stops on %s: %v.", p.name, context.Cause(ctx)))
+	report(false, fmt.Sprintf("Lead stops on %s, because %s.", p.name, explainEndOfTerm(context.Cause(ctx))))
 	return nil
 }
 
@@ -220,7 +220,7 @@ func (p *participant) close() {
 // setLeaderLocked records and reports a group's new leader.
 func (e *Engine) setLeaderLocked(g *consumerGroup, leader string) {
 	text := fmt.Sprintf("%s is the leader of %s, because it joined first.", leader, g.name)
-	if g.leader != "" {
+	if g.leader != "" && g.leader != leader {
 		text = fmt.Sprintf("%s replaces %s as the leader of %s, because the coordinator picks one of the remaining members.", leader, g.leader, g.name)
 	}
 	g.leader = leader
@@ -241,7 +241,11 @@ func (e *Engine) onGeneration(generation emulator.Generation) {
 			p.assigned = nil // its partitions are reassigned
 		}
 	}
-	if generation.NewLeader {
+	switch {
+	case len(generation.Clients) == 0:
+		g.leader = ""
+		e.emitLocked(AboutGroup, g.name+" is empty, so it has no leader and no partition is assigned.")
+	case generation.NewLeader:
 		e.setLeaderLocked(g, generation.Clients[0])
 	}
 	e.notifyLocked()

@@ -24,10 +24,11 @@ type Condition string
 
 // The conditions.
 const (
-	Up      Condition = "up"
-	Killed  Condition = "killed"
-	Stopped Condition = "stopped"
-	CutOff  Condition = "disconnected"
+	Up       Condition = "up"
+	Starting Condition = "starting" // a broker that votes, but cannot register without a controller
+	Killed   Condition = "killed"
+	Stopped  Condition = "stopped"
+	CutOff   Condition = "disconnected"
 )
 
 // Broker is a combined broker and controller node.
@@ -45,6 +46,10 @@ type Partition struct {
 	Replicas []int32 `json:"replicas"`
 	InSync   []int32 `json:"inSync"`
 	Written  int64   `json:"written"` // records
+
+	election election        // the last successful one
+	awaited  []int32         // the last known leader, if the partition is offline
+	missing  map[int32]int64 // the records that each out-of-sync replica lacks
 }
 
 // Group is a consumer group and the derivation of its coordinator.
@@ -157,6 +162,18 @@ func (e *Engine) Await(ctx context.Context, condition func(State) bool) (Update,
 	}
 }
 
+func (s State) isUp(broker int32) bool {
+	return slices.ContainsFunc(s.Brokers, func(b Broker) bool { return b.ID == broker && b.Condition == Up })
+}
+
+// members returns the number of members in all groups, including stopped ones.
+func (s State) members() (n int) {
+	for _, g := range s.Groups {
+		n += len(g.Members)
+	}
+	return n
+}
+
 // Settled reports whether every group has finished rebalancing.
 func (s State) Settled() bool {
 	return !slices.ContainsFunc(s.Groups, func(g Group) bool { return !g.settled() })
@@ -194,21 +211,18 @@ func (e *Engine) emitLocked(about Subject, text string) {
 func (e *Engine) stateLocked() State {
 	s := State{Brokers: []Broker{}, Voters: len(e.cluster.Voters), Partitions: []Partition{}, Groups: []Group{}, Unclean: e.unclean}
 	for _, b := range e.cluster.Brokers {
-		s.Brokers = append(s.Brokers, Broker{b.ID, e.conditions[b.ID], e.cluster.Controller != nil && *e.cluster.Controller == b.ID})
+		s.Brokers = append(s.Brokers, Broker{b.ID, e.conditionLocked(b.ID), e.cluster.Controller != nil && *e.cluster.Controller == b.ID})
 	}
 	for _, p := range e.cluster.Partitions {
 		if p.Topic == e.topic {
-			s.Partitions = append(s.Partitions, Partition{
-				Topic: p.Topic, Number: p.Partition, Leader: node(p.Leader), Replicas: p.Replicas,
-				InSync: append([]int32{}, p.ISR...), Written: e.written[p.Partition],
-			})
+			s.Partitions = append(s.Partitions, e.describeLocked(p))
 		}
 	}
 	for _, g := range e.groups {
 		home := e.offsetsPartitionLocked(g.name)
 		group := Group{
 			Name: g.name, Hash: inspect.Hash(g.name), Partition: home.Partition, Of: e.offsetsPartitionCountLocked(),
-			Coordinator: node(home.Leader), Replicas: home.Replicas, InSync: append([]int32{}, home.ISR...), Read: slices.Clone(g.read[:]),
+			Coordinator: servingLeader(e.cluster, home), Replicas: home.Replicas, InSync: append([]int32{}, home.ISR...), Read: slices.Clone(g.read[:]),
 			Generation: g.generation, Assignor: g.assignor, Members: []Member{},
 		}
 		for _, p := range g.members {
@@ -225,18 +239,30 @@ func (e *Engine) stateLocked() State {
 	return s
 }
 
-func node(id int32) *int32 {
-	if id == predict.NoLeader {
-		return nil
+func (e *Engine) describeLocked(p predict.Partition) Partition {
+	h, written := e.histories[p.Partition], e.written[p.Partition]
+	missing := map[int32]int64{}
+	for _, id := range p.Replicas {
+		if !slices.Contains(p.ISR, id) {
+			missing[id] = written - h.replicated[id]
+		}
 	}
-	return &id
+	return Partition{
+		Topic: p.Topic, Number: p.Partition, Leader: servingLeader(e.cluster, p), Replicas: p.Replicas,
+		InSync: append([]int32{}, p.ISR...), Written: written,
+		election: h.election, awaited: p.LastKnownELR, missing: missing,
+	}
 }
 
 // offsetsPartitionLocked returns the group's partition of __consumer_offsets, whose leader is the
 // coordinator.
 func (e *Engine) offsetsPartitionLocked(group string) predict.Partition {
 	number := inspect.OffsetsPartition(group, e.offsetsPartitionCountLocked())
-	i := slices.IndexFunc(e.cluster.Partitions, func(p predict.Partition) bool { return p.Topic == predict.OffsetsTopic && p.Partition == number })
+	return e.partitionLocked(predict.OffsetsTopic, number)
+}
+
+func (e *Engine) partitionLocked(topic string, number int32) predict.Partition {
+	i := slices.IndexFunc(e.cluster.Partitions, func(p predict.Partition) bool { return p.Topic == topic && p.Partition == number })
 	return e.cluster.Partitions[i]
 }
 

@@ -20,49 +20,62 @@ type Tour struct {
 
 // A guide tracks the progress of the tour. The engine's lock guards all fields.
 type guide struct {
-	step      int
-	started   []Action  // the step's actions so far; the last may not have taken effect yet
-	completed int       // how many of them have taken effect
-	before    State     // the state before the last action
-	since     int64     // the version before the last action
-	late      time.Time // when the last action times out
+	step    int
+	began   int64     // the version at the start of the step
+	last    cue       // the step's last action, if any
+	pending bool      // the last action has not taken effect
+	before  State     // the state before the last action
+	since   int64     // the version before the last action
+	late    time.Time // when the last action times out
+	end     string    // the step's conclusion, which later changes leave as it is
 }
 
-// progressLocked marks the last action as completed if it has taken effect, and returns the progress.
+// cueLocked marks the last action as completed if it has taken effect, and returns what follows it. It
+// returns the zero cue until then.
+func (g *guide) cueLocked(step Step, now State) cue {
+	if g.end != "" {
+		return cue{say: g.end, ends: true}
+	}
+	if g.pending && !g.last.over(now) {
+		return cue{}
+	}
+	g.pending = false
+	next := step.next(scene{now: now, began: g.began, done: g.last.action, before: g.before})
+	if next.ends {
+		g.end = next.say
+	}
+	return next
+}
+
+// progressLocked returns the progress of the tour in the given state.
 func (g *guide) progressLocked(steps []Step, now State, events []Event) Tour {
 	step := steps[g.step]
-	if g.completed < len(g.started) {
-		act, action := step.acts[g.completed], g.started[g.completed]
-		if act.over(g.before, now, action) {
-			g.completed++
-		}
-	}
-	t := Tour{Step: step.ID, Say: step.end, Next: "Next step", Told: []string{}}
-	t.Ended = g.completed == len(step.acts)
-	t.Waits = g.completed < len(g.started)
+	next := g.cueLocked(step, now)
+	t := Tour{Step: step.ID, Say: cmp.Or(next.say, step.lesson), Ended: next.ends, Told: []string{}}
 	switch {
 	case t.Ended && g.step == len(steps)-1:
 		t.Next = "Restart the tour"
-	case t.Waits:
-		t.Say, t.Next = step.acts[g.completed].say, "Waiting…"
-		if time.Now().After(g.late) {
-			t.Waits, t.Next = false, StartAll
-		}
-	case !t.Ended:
-		next := step.acts[g.completed]
-		t.Say = next.say
-		t.Next = cmp.Or(next.do(now, g.started).String(), StartAll)
+	case t.Ended:
+		t.Next = "Next step"
+	case g.pending && time.Now().After(g.late):
+		t.Say, t.Next = "The last action has not had its expected effect.", StartAll
+	case g.pending:
+		t.Waits, t.Next = true, "Waiting…"
+	default:
+		t.Next = cmp.Or(next.action.String(), StartAll)
 	}
+	acted := g.last.action != Action{}
 	for _, e := range events {
 		concerns := e.About == step.about && (step.about != AboutPartition || strings.Contains(e.Text, step.Shows))
-		if len(g.started) > 0 && e.version > g.since && (e.About == AboutAction || concerns) && len(t.Told) < 2 {
+		if acted && e.version > g.since && (e.About == AboutAction || concerns) && len(t.Told) < 2 {
 			t.Told = append(t.Told, e.Text)
 		}
 	}
 	return t
 }
 
-// StartAll is [Tour.Next] if too many brokers or members are stopped for an election.
+// StartAll is [Tour.Next] if the step cannot continue. Advance then restarts all stopped brokers and
+// members, and removes the added members and groups.
 const StartAll = "Restart everything"
 
 // String returns the label of the action's button, or "" for the zero Action.
@@ -99,20 +112,25 @@ func (e *Engine) advance() error {
 	case now.Tour.Waits:
 		e.mu.Unlock()
 		return nil
-	case now.Tour.Ended:
-		next := steps[(g.step+1)%len(steps)].ID
+	case now.Tour.Ended && g.step < len(steps)-1:
+		next := steps[g.step+1].ID
 		e.mu.Unlock()
 		return e.visit(next)
+	case now.Tour.Ended:
+		e.mu.Unlock()
+		return e.startOver(steps[0].ID)
 	case now.Tour.Next == StartAll:
 		at := steps[g.step].ID
 		e.mu.Unlock()
-		return e.visit(at)
+		return e.startOver(at)
 	}
-	action := steps[g.step].acts[g.completed].do(now, g.started)
+	previous := *g
+	g.last = g.cueLocked(steps[g.step], now)
+	g.pending = true
 	g.before = now
 	g.since = e.version
 	g.late = time.Now().Add(e.actionTimeout)
-	g.started = append(g.started, action)
+	action := g.last.action
 	e.mu.Unlock()
 	if action.Do == AddGroup {
 		action.Group = e.nameOf(action.Group)
@@ -120,7 +138,7 @@ func (e *Engine) advance() error {
 	err := e.do(action)
 	if err != nil {
 		e.mu.Lock()
-		g.started = g.started[:len(g.started)-1]
+		*g = previous
 		e.notifyLocked()
 		e.mu.Unlock()
 		return err
@@ -129,35 +147,34 @@ func (e *Engine) advance() error {
 	return nil
 }
 
-// visit starts a step, after restarting all stopped brokers and members.
-func (e *Engine) visit(id string) error {
+// show starts a step with the cluster as it is.
+func (e *Engine) show(id string) error {
 	at := slices.IndexFunc(e.steps(), func(s Step) bool { return s.ID == id })
 	if at < 0 {
 		return invalidAction("the tour has no step %q", id)
 	}
 	e.mu.Lock()
-	now := e.stateLocked()
-	e.guide = guide{step: at}
+	defer e.mu.Unlock()
+	e.guide = guide{step: at, began: e.version}
 	e.notifyLocked()
-	e.mu.Unlock()
-	if now.Unclean {
-		e.allowUnclean(false)
-	}
-	for _, b := range now.Brokers {
-		if b.Condition != Up && e.real == nil {
-			if err := e.do(Action{Do: Revive, Broker: b.ID}); err != nil {
-				return err
-			}
-		}
-	}
-	for _, g := range now.Groups {
-		for _, m := range g.Members {
-			if m.Condition != Up {
-				if err := e.do(Action{Do: Revive, Member: m.Name}); err != nil {
-					return err
-				}
-			}
-		}
-	}
 	return nil
+}
+
+// visit starts a step, after restarting all stopped brokers and members.
+func (e *Engine) visit(id string) error {
+	if err := e.show(id); err != nil {
+		return err
+	}
+	if err := e.restartStopped(); err != nil {
+		return err
+	}
+	return e.show(id) // the elections that the restarts caused are not part of the step
+}
+
+// startOver starts a step with the members that the tour began with.
+func (e *Engine) startOver(id string) error {
+	if e.real == nil { // Close must know every group that it has to delete
+		e.removeAdded()
+	}
+	return e.visit(id)
 }

@@ -7,26 +7,55 @@ import (
 	"time"
 )
 
+// advance applies the tour's next action, and returns the progress once it has taken effect.
+func advance(t *testing.T, e *Engine) Tour {
+	t.Helper()
+	do(t, e, Action{Do: Advance})
+	for snapshot(t, e).State.Tour.Waits {
+		time.Sleep(100 * time.Millisecond)
+	}
+	return snapshot(t, e).State.Tour
+}
+
+func wantSaid(t *testing.T, e *Engine, want string) {
+	t.Helper()
+	if got := snapshot(t, e).State.Tour.Say; !strings.Contains(got, want) {
+		t.Errorf("got the explanation %q, want one with %q", got, want)
+	}
+}
+
+func wantFirstMembers(t *testing.T, e *Engine) {
+	t.Helper()
+	time.Sleep(10 * time.Second)
+	if s := snapshot(t, e).State; len(s.Groups) != 1 || len(s.Groups[0].Members) != 3 || !s.Settled() {
+		t.Errorf("got groups %+v, want one settled group of three members", s.Groups)
+	}
+}
+
 // Advance alone completes the tour, and each step reports its events.
 func TestTheTour(t *testing.T) {
+	conclusions := map[string]string{
+		"controller":  "A majority of the KRaft voters elected broker",
+		"partition":   "elected broker 1 from the ISR",
+		"coordinator": "new leader, broker 1, became the coordinator",
+		"group":       "the coordinator picked bob",
+		"idle":        "eve had none until ann left",
+		"subscribe":   "audit was assigned every partition",
+		"unclean":     "An unclean election made broker 2 the leader of orders-0. The partition lost",
+	}
 	play(t, func(t *testing.T, e *Engine) {
 		for _, step := range Steps() {
 			if at := snapshot(t, e).State.Tour; at.Step != step.ID {
 				t.Fatalf("got step %q, want %q", at.Step, step.ID)
 			}
-			for range step.acts {
-				what := snapshot(t, e).State.Tour.Next
-				do(t, e, Action{Do: Advance})
-				for snapshot(t, e).State.Tour.Waits {
-					time.Sleep(100 * time.Millisecond)
-				}
-				if now := snapshot(t, e).State.Tour; now.Next == StartAll || len(now.Told) == 0 {
+			for now := snapshot(t, e).State.Tour; !now.Ended; {
+				what := now.Next
+				now = advance(t, e)
+				if now.Next == StartAll || len(now.Told) == 0 {
 					t.Fatalf("%s: %s: got %+v, want a completed action with events", step.ID, what, now)
 				}
 			}
-			if now := snapshot(t, e).State.Tour; !now.Ended || now.Say != step.end {
-				t.Errorf("%s: got %+v, want the end of the step", step.ID, now)
-			}
+			wantSaid(t, e, conclusions[step.ID])
 			do(t, e, Action{Do: Advance})
 			time.Sleep(time.Second)
 			for _, b := range snapshot(t, e).State.Brokers {
@@ -38,6 +67,7 @@ func TestTheTour(t *testing.T) {
 		if at := snapshot(t, e).State.Tour; at.Step != Steps()[0].ID {
 			t.Errorf("got step %q after the last one, want the first", at.Step)
 		}
+		wantFirstMembers(t, e)
 	})
 }
 
@@ -64,5 +94,69 @@ func TestTourRecoversFromALostQuorum(t *testing.T) {
 			t.Errorf("got %+v, want the tour to continue after the restart", now.Tour)
 		}
 		leaderOf(t, snapshot(t, e).State)
+	})
+}
+
+func TestTourReportsNoLossIfTheLeaderReturns(t *testing.T) {
+	play(t, func(t *testing.T, e *Engine) {
+		do(t, e, Action{Do: Visit, To: "unclean"})
+		for range 3 {
+			advance(t, e)
+		}
+		wantSaid(t, e, "Start broker 1, its last known leader")
+		do(t, e, Action{Do: Revive, Broker: 1})
+		wantSaid(t, e, "Broker 1 returned and brought orders-0 back online. It had every record")
+	})
+}
+
+func TestTourContinuesAfterTheFollowerWasKilled(t *testing.T) {
+	play(t, func(t *testing.T, e *Engine) {
+		do(t, e, Action{Do: Visit, To: "unclean"})
+		do(t, e, Action{Do: Kill, Broker: 2})
+		time.Sleep(3 * time.Second)
+		for range 3 {
+			advance(t, e)
+		}
+		wantSaid(t, e, "An unclean election made broker 2 the leader")
+	})
+}
+
+func TestTourNamesTheIdleMembers(t *testing.T) {
+	play(t, func(t *testing.T, e *Engine) {
+		do(t, e, Action{Do: Visit, To: "idle"})
+		do(t, e, Action{Do: Kill, Member: "ann"})
+		advance(t, e)
+		advance(t, e)
+		wantSaid(t, e, "4 running members for 4 partitions. Add members")
+		advance(t, e)
+		wantSaid(t, e, "That leaves fay idle.")
+		do(t, e, Action{Do: AddMember, Group: "billing"})
+		time.Sleep(10 * time.Second)
+		wantSaid(t, e, "That leaves fay and gus idle.")
+	})
+}
+
+func TestTourMakesRoomForAGroup(t *testing.T) {
+	play(t, func(t *testing.T, e *Engine) {
+		for range 2 {
+			do(t, e, Action{Do: Visit, To: "subscribe"})
+			advance(t, e)
+		}
+		do(t, e, Action{Do: Visit, To: "subscribe"})
+		wantSaid(t, e, "no room")
+		advance(t, e)
+		wantFirstMembers(t, e)
+		advance(t, e)
+		wantSaid(t, e, "audit was assigned every partition")
+	})
+}
+
+func TestTourShowsAStepWithoutRestarts(t *testing.T) {
+	play(t, func(t *testing.T, e *Engine) {
+		do(t, e, Action{Do: Kill, Broker: 3})
+		do(t, e, Action{Do: Show, To: "group"})
+		if s := snapshot(t, e).State; s.Tour.Step != "group" || s.Brokers[2].Condition != Killed {
+			t.Errorf("got step %q and %+v, want the step group and a killed broker", s.Tour.Step, s.Brokers[2])
+		}
 	})
 }
