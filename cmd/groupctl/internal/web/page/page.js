@@ -12,20 +12,28 @@ function make(tag, {data, ...properties} = {}, ...children) {
 }
 
 // act sends an action to the engine, and shows the error if it is rejected.
+let explaining; // whether the last action was on a broker, so that its effects are shown below the table
 async function act(action) {
+  explaining = Boolean(action.broker);
+  $('#effects').replaceChildren();
   $('#trouble').textContent = '';
   $('#trouble').textContent = await engine.act(action);
+  if ($('#trouble').textContent) $('#unclean').checked = state?.unclean;
 }
 
-// switches returns the buttons of a broker or member. The first keeps its key, and so the focus.
+// once returns a click handler for a button whose action changes. A double click counts once.
+const once = action => event => event.detail < 2 && act(action);
+
+// On a phone, a broker's column is too narrow for "Disconnect".
+const shortened = (long, short) => short ? [make('span', {className: 'long'}, long), make('span', {className: 'short'}, short)] : [long];
+
+// switches returns the buttons of a broker or member. They share a key, so the first inherits the focus.
 function switches(condition, who) {
   const name = Object.values(who);
-  // On a phone, a broker's column is too narrow for "Disconnect".
-  const content = (label, short) => who.broker && short ? [make('span', {className: 'long'}, label), make('span', {className: 'short'}, short)] : label;
-  const button = ([verb, label, short], i) => make('button',
-    {ariaLabel: `${label} ${who.broker ? 'broker ' : ''}${name}`, data: {key: `${i} ${name}`}, onclick: () => act({do: verb, ...who})},
-    content(label, short));
-  const actions = condition == 'up' ? [['kill', 'Kill'], ['cut', 'Disconnect', 'Cut off']] : [['start', 'Start']];
+  const button = ([verb, label, short]) => make('button',
+    {ariaLabel: `${label} ${who.broker ? 'broker ' : ''}${name}`, data: {key: name, verb}, onclick: once({do: verb, ...who})},
+    who.broker ? shortened(`${label} ${name}`, short && `${short} ${name}`) : label);
+  const actions = ['up', 'starting'].includes(condition) ? [['kill', 'Kill'], ['cut', 'Disconnect', 'Cut off']] : [['start', 'Start']];
   return actions.map(button);
 }
 
@@ -34,9 +42,12 @@ function switches(condition, who) {
 const places = new Map();
 addEventListener('resize', () => places.clear());
 function redraw(place, ...children) {
-  const focused = place.contains(document.activeElement) && document.activeElement.dataset.key;
+  const focused = place.contains(document.activeElement) && document.activeElement.dataset;
   place.replaceChildren(...children);
-  if (focused) place.querySelector(`[data-key="${CSS.escape(focused)}"]`)?.focus({preventScroll: true});
+  if (focused) {
+    const buttons = [...place.querySelectorAll('button')].filter(button => button.dataset.key == focused.key);
+    (buttons.find(button => button.dataset.verb == focused.verb) ?? buttons[0])?.focus({preventScroll: true});
+  }
   for (const element of place.querySelectorAll('[data-glide]')) {
     const home = (element.closest('tr') ?? place).getBoundingClientRect(), now = element.getBoundingClientRect();
     const [x, y] = [now.x - home.x, now.y - home.y], [fromX, fromY] = places.get(element.dataset.glide) ?? [x, y];
@@ -48,11 +59,11 @@ function redraw(place, ...children) {
 }
 
 // row returns a table row that shows a leader and the brokers that can take over.
-function row({key, name, leader, replicas, inSync}) {
+function row({key, name, leader, replicas, inSync, eligible = ['up']}) {
   return make('tr', {data: {row: key}}, make('th', {scope: 'row', title: name}, make('span', {className: 'name', textContent: name}), leader == null ? make('small', {className: 'bad', textContent: 'no leader'}) : null),
     state.brokers.map(b => {
       const [className, text] = b.id == leader ? ['mark leads', 'leader'] : !replicas.includes(b.id) ? []
-        : b.condition == 'up' && inSync.includes(b.id) ? ['mark', 'eligible'] : ['mark barred', 'not eligible'];
+        : eligible.includes(b.condition) && inSync.includes(b.id) ? ['mark', 'eligible'] : ['mark barred', 'not eligible'];
       return make('td', {className: b.condition == 'up' ? '' : 'down'},
         text ? make('span', {className, role: 'img', ariaLabel: text, title: text, data: b.id == leader ? {glide: key} : {}}) : null);
     }));
@@ -63,8 +74,8 @@ function drawBrokers() {
     make('tr', {}, make('th', {colSpan: all.length + 1, scope: 'rowgroup', textContent: title})), rows.map(row));
   redraw($('#brokers'),
     make('thead', {}, make('tr', {}, make('th', {textContent: 'Broker'}), state.brokers.map(b => make('th', {scope: 'col', className: b.condition == 'up' ? '' : 'down'},
-      make('b', {textContent: b.id}), make('small', {className: 'bad', textContent: b.condition == 'up' ? '' : b.condition}))))),
-    part('KRaft quorum', [{key: 'controller', name: 'Controller', leader: state.brokers.find(b => b.controller)?.id, replicas: all, inSync: all}]),
+      make('b', {textContent: b.id}), make('small', {className: 'bad'}, b.condition == 'up' ? [] : shortened(b.condition, b.condition == 'disconnected' && 'cut off')))))),
+    part('KRaft quorum', [{key: 'controller', name: 'Controller', leader: state.brokers.find(b => b.controller)?.id, replicas: all, inSync: all, eligible: ['up', 'starting']}]),
     part('Partition leaders', state.partitions.map(p => ({...p, key: `${p.topic}-${p.number}`, name: `${p.topic}-${p.number}`}))),
     part('Group coordinators', state.groups.map(g => ({...g, key: `group ${g.name}`, leader: g.coordinator}))),
     make('tfoot', {}, make('tr', {}, make('td'), state.brokers.map(b => make('td', {}, switches(b.condition, {broker: b.id}))))));
@@ -137,9 +148,25 @@ const sentence = event => make('li', {data: {about: event.about}}, make('time', 
 $('#unclean').onchange = event => act({do: 'unclean', on: event.target.checked});
 $('#prefer').onclick = () => act({do: 'prefer'});
 $('#second').onclick = () => act({do: 'group', group: ['audit', 'search', 'billing'].find(name => !state.groups.some(g => g.name == name)) ?? 'another'});
-$('#go').onclick = event => event.detail < 2 && act({do: 'go'}); // a double click counts once
+$('#go').onclick = once({do: 'go'});
 const wanted = () => location.hash.slice(1);
-addEventListener('hashchange', () => act({do: 'visit', to: wanted()}));
+
+// The URL only selects a step. Back, a reload or a second tab must not change the cluster.
+function follow() {
+  if (steps?.some(s => s.id == wanted()) && state.tour.step != wanted()) act({do: 'show', to: wanted()});
+}
+addEventListener('hashchange', follow);
+
+// link returns a step's link. A plain click also restarts the stopped brokers and members.
+function link({id, name}, i) {
+  const onclick = event => {
+    if (event.ctrlKey || event.metaKey || event.shiftKey) return; // it opens another tab
+    event.preventDefault();
+    if (wanted() != id) history.pushState(null, '', `#${id}`);
+    act({do: 'visit', to: id});
+  };
+  return make('li', {}, make('a', {href: `#${id}`, ariaLabel: name, onclick}, make('span', {textContent: i + 1}), make('span', {className: 'name', textContent: name})));
+}
 
 // guide shows the current step of the tour, and puts it in the page's URL.
 let step;
@@ -148,8 +175,7 @@ function guide(tour) {
   if (id != step) {
     step = id;
     history.replaceState(null, '', `#${id}`);
-    $('#steps').replaceChildren(...steps.map((s, i) => make('li', {}, make('a', {href: `#${s.id}`, ariaCurrent: s.id == id ? 'step' : null, ariaLabel: s.name},
-      make('span', {textContent: i + 1}), make('span', {className: 'name', textContent: s.name})))));
+    for (const a of $('#steps').querySelectorAll('a')) a.ariaCurrent = a.hash == `#${id}` ? 'step' : null;
     $('#question').textContent = question;
     $('#cluster').prepend(shows == 'members' ? $('#groups') : $('#brokers').parentElement); // the step's subject comes first
   }
@@ -169,7 +195,8 @@ engine.updates(update => {
     $('#trouble').textContent = '';
     $('#cluster').hidden = false;
     ({steps, assignors} = update);
-    if (steps.some(s => s.id == wanted()) && state.tour.step != wanted()) act({do: 'visit', to: wanted()});
+    if (!$('#steps').children.length) $('#steps').append(...steps.map(link));
+    follow();
   }
   const steady = JSON.stringify(state, (key, value) => ['written', 'handled', 'read', 'tour'].includes(key) ? undefined : value);
   if (steady != drawn) {
@@ -181,5 +208,6 @@ engine.updates(update => {
   flow();
   $('#events').prepend(...update.events.map(sentence).reverse());
   while ($('#events').children.length > 50) $('#events').lastChild.remove();
+  if (explaining && update.since) $('#effects').append(...update.events.filter(e => !['group', 'lead'].includes(e.about)).map(e => make('li', {textContent: e.text})));
   guide(state.tour);
 }, text => { $('#trouble').textContent = text; });
