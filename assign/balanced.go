@@ -59,6 +59,10 @@ const exactTolerance = 0.001
 //     only select the member for a partition that is unowned or moving anyway,
 //     provided that loads stay within half of Tolerance. Topics and classes are
 //     spread in proportion to member capacity.
+//   - If a cap keeps a member below its fair share, the others share the rest.
+//     Balanced leaves such a member half of Tolerance below its MaxWeight, so that
+//     a small change of the weights forces no move, unless another member would
+//     then be overloaded.
 //   - Fitting partitions under weight caps is a bin-packing problem, so
 //     Balanced may exceed a [Member.MaxWeight] even though some other plan
 //     would not.

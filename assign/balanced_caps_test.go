@@ -38,7 +38,7 @@ func TestCaps(t *testing.T) {
 		{"weight cap with equal weights", heaviest(group("t:6", "C0: t", "C1: t"), []float64{2, 2, 2, 2, 2, 2}, 4.5),
 			assign.Balanced{}, "C0[t:0,1] C1[t:2,3,4,5]", "[]"},
 		{"weight cap with unequal weights", heaviest(group("t:4", "C0: t", "C1: t"), []float64{5, 4, 3, 1}, 4),
-			assign.Balanced{}, "C0[t:1] C1[t:0,2,3]", "[]"},
+			assign.Balanced{}, "C0[t:2,3] C1[t:0,1]", "[]"},
 		{"a chain of moves makes room", heaviest(atMost(group("t:2 u:1", "C0: t u", "C1: t"), 1), []float64{2, 1}),
 			assign.Balanced{}, "C0[u:0] C1[t:0,1]", "[]"},
 		{"partitions exceed all caps", atMost(group("t:5", "C0: t", "C1: t"), 1, 2), assign.Balanced{}, "C0[t:0,1] C1[t:2,3,4]",

@@ -70,7 +70,7 @@ func (s *weightSolver) findHop(from int32, before int, seen []bool, hops *[]hop,
 				continue
 			}
 			if s.fits(rank, to) && !s.isOnPath(*hops, before, to) {
-				if lightest == none || s.lighter(to, lightest, s.weight[rank]) {
+				if lightest == none || s.suitsBetter(rank, to, lightest) {
 					lightest = to
 				}
 			} else if !seen[to] {
@@ -84,6 +84,15 @@ func (s *weightSolver) findHop(from int32, before int, seen []bool, hops *[]hop,
 		}
 	}
 	return 0, false
+}
+
+// suitsBetter reports whether a is a better receiver than b for a unit that fits both.
+func (s *weightSolver) suitsBetter(rank, a, b int32) bool {
+	w := s.weight[rank]
+	if keeps := s.keepsHeadroom(a, w); keeps != s.keepsHeadroom(b, w) {
+		return keeps
+	}
+	return s.lighter(a, b, w)
 }
 
 // isOnPath reports whether m is part of the chain that ends at hop i.

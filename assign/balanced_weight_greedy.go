@@ -240,10 +240,10 @@ func (r *receivers) lightestAtTop(rank int32) (best heapEntry) {
 	s := r.s
 	for _, h := range r.heaps {
 		if s.maxWeight != nil { // the group has caps
-			h.dropFull()
+			h.prepareFor(s.weight[rank])
 		}
 		for i, m := range h.members[:min(len(h.members), heapCandidates)] {
-			if !s.fits(rank, m) {
+			if !s.fitsWithHeadroom(rank, m) {
 				continue
 			}
 			if !best.exists() || s.lighter(m, best.member(), s.weight[rank]) {
@@ -260,7 +260,7 @@ func (r *receivers) lightestOfAll(rank int32) (best heapEntry) {
 	s := r.s
 	for _, h := range r.heaps {
 		for i, m := range h.members {
-			if !s.fits(rank, m) {
+			if !s.fitsWithHeadroom(rank, m) {
 				continue
 			}
 			if !best.exists() || s.lighter(m, best.member(), s.weight[rank]) {
@@ -298,7 +298,7 @@ func (r *receivers) lowerPenalty(rank int32, lightest heapEntry) heapEntry {
 		end := min(len(members), sample.start+heapCandidates)
 		for i := sample.start; i < end && lowest > 0; i++ {
 			m := members[i]
-			hasRoom := s.load(m, weight) <= sample.maxLoad && s.fits(rank, m)
+			hasRoom := s.load(m, weight) <= sample.maxLoad && s.fitsWithHeadroom(rank, m)
 			if !hasRoom {
 				continue
 			}
@@ -319,8 +319,8 @@ func (s *weightSolver) choose(rank int32, eligible []int32) int32 {
 	for _, m := range eligible[1:] {
 		hasRoom := s.fits(rank, m)
 		isFirstWithRoom := hasRoom && !fits
-		isLighter := hasRoom == fits && s.lighter(m, best, w)
-		if isFirstWithRoom || isLighter {
+		isBetter := hasRoom == fits && s.suitsBetter(rank, m, best)
+		if isFirstWithRoom || isBetter {
 			best, fits = m, hasRoom
 		}
 	}
@@ -331,7 +331,7 @@ func (s *weightSolver) choose(rank int32, eligible []int32) int32 {
 	// Trade at most one unit's weight of balance for a lower penalty.
 	limit := s.load(best, 2*w)
 	for _, m := range eligible {
-		if s.load(m, w) <= min(limit, s.share[m]) && s.fits(rank, m) == fits {
+		if s.load(m, w) <= min(limit, s.share[m]) && s.fits(rank, m) == fits && s.keepsHeadroom(m, w) {
 			if f := s.penalty(rank, m); f < penalty {
 				best, penalty = m, f
 			}
@@ -357,20 +357,53 @@ func (s *weightSolver) penalty(rank, m int32) (penalty int) {
 type receiverHeap struct {
 	s       *weightSolver
 	members []int32
+	parked  []parkedMember // by ascending room
 }
 
-// dropFull removes the root while it is at its partition cap, because it can never receive another unit.
-func (h *receiverHeap) dropFull() {
+// A parkedMember has left its heap until the units are light enough for its weight cap.
+type parkedMember struct {
+	member int32
+	room   float64
+}
+
+// prepareFor makes the root a member that can take a unit of that weight, which must not exceed the previous
+// one. Members at their caps are the lightest, so each unit would otherwise have to search past them.
+func (h *receiverHeap) prepareFor(weight float64) {
+	s := h.s
+	for last := len(h.parked) - 1; last >= 0 && h.parked[last].room >= weight; last-- {
+		h.push(h.parked[last].member)
+		h.parked = h.parked[:last]
+	}
 	for len(h.members) > 0 {
 		root := h.members[0]
-		if h.s.count[root] < h.s.p.caps.partitions[root] {
+		room := s.weightRoom(root, s.headroom)
+		isFull := s.count[root] >= s.p.caps.partitions[root]
+		if !isFull && room >= weight {
 			return
 		}
-		last := len(h.members) - 1
-		h.members[0] = h.members[last]
-		h.members = h.members[:last]
-		h.down(0)
+		h.pop()
+		if !isFull {
+			i := sort.Search(len(h.parked), func(i int) bool { return h.parked[i].room >= room })
+			h.parked = slices.Insert(h.parked, i, parkedMember{root, room})
+		}
 	}
+}
+
+func (h *receiverHeap) push(m int32) {
+	i := len(h.members)
+	h.members = append(h.members, m)
+	for i > 0 && h.less(m, h.members[(i-1)/2]) {
+		h.members[i] = h.members[(i-1)/2]
+		i = (i - 1) / 2
+	}
+	h.members[i] = m
+}
+
+func (h *receiverHeap) pop() {
+	last := len(h.members) - 1
+	h.members[0] = h.members[last]
+	h.members = h.members[:last]
+	h.down(0)
 }
 
 func (h *receiverHeap) less(a, b int32) bool {

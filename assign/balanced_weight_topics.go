@@ -144,6 +144,9 @@ type band struct{ low, high float64 }
 // keeps reports whether adding weight leaves the member's load inside the band, or no further
 // outside it.
 func (b band) keeps(s *weightSolver, m int32, more float64) bool {
+	if !s.keepsHeadroom(m, more) {
+		return false
+	}
 	after := s.load(m, more)
 	return after <= max(b.high*s.share[m], s.loads[m]) && after >= min(b.low*s.share[m], s.loads[m])
 }
