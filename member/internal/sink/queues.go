@@ -57,6 +57,15 @@ func (qs *queues) dropEnded() bool {
 	return qs.main.dropEnded() || len(qs.apart) > 0
 }
 
+// hasPart is like dropEnded, but stops at the first queue with a part.
+func (qs *queues) hasPart() bool {
+	for len(qs.apart) > 0 && !qs.apart[0].dropEnded() {
+		qs.apart[0] = nil
+		qs.apart = qs.apart[1:]
+	}
+	return qs.main.dropEnded() || len(qs.apart) > 0
+}
+
 // next returns the queue of the next write, or nil and how long to wait for one. Some queue must have a part.
 func (qs *queues) next() (due *queue, wait time.Duration) {
 	wait = qs.main.untilDue()
