@@ -40,6 +40,22 @@ func (t *topicIDs) cached(topic string) (id [16]byte, current bool) {
 	return known.id, !t.refreshed.IsZero() && known.read.Sub(t.refreshed) >= storeDelay
 }
 
+// RecentTopicID is TopicID for a burst of calls, such as one for each assigned partition. It may miss a change
+// of the last second, unless TopicID has returned that.
+func (c *Channel) RecentTopicID(topic string) [16]byte {
+	if id, isRecent := c.topics.recent(topic); isRecent {
+		return id
+	}
+	return c.TopicID(topic)
+}
+
+func (t *topicIDs) recent(topic string) (id [16]byte, isRecent bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	known := t.byName[topic]
+	return known.id, known.id != [16]byte{} && time.Since(known.read) < time.Second
+}
+
 func (t *topicIDs) read(client *kgo.Client, topic string) [16]byte {
 	began := time.Now()
 	metadata := kgox.CachedMetadata(client, topic)

@@ -5,6 +5,20 @@ import (
 	"time"
 )
 
+func TestRecentTopicIDCopiesNoMetadataInABurst(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		time.Sleep(time.Minute)
+		r.topics.invalidate()
+		want := r.cluster.TopicInfo("t").TopicID
+		if got := r.RecentTopicID("t"); got != want {
+			t.Errorf("got the ID %x, want %x", got, want)
+		}
+		if allocations := testing.AllocsPerRun(1000, func() { r.RecentTopicID("t") }); allocations > 0 {
+			t.Errorf("got %v allocations per call, want none", allocations)
+		}
+	})
+}
+
 func TestCachedTopicIDCopiesNoMetadataUntilItIsRefreshed(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
 		time.Sleep(time.Minute)

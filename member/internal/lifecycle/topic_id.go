@@ -31,7 +31,8 @@ func WithTopicID(ch *channel.Channel, open OpenFunc) OpenFunc {
 		return nil
 	}
 	return func(ctx context.Context, tp kgox.TopicPartition) (_ Handler, err error) {
-		id := ch.TopicID(tp.Topic)
+		id := ch.RecentTopicID(tp.Topic) // Start corrects an outdated one
+
 		if id == [16]byte{} { // kgo has pruned its cache, or the brokers have no topic IDs
 			if id, err = request.TopicID(ctx, ch, tp.Topic); err != nil {
 				return nil, err
