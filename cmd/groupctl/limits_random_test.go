@@ -49,37 +49,37 @@ func (c lagCheck) isExceededBy(lag int64, age time.Duration) bool {
 }
 
 func TestLimitsOnGeneratedGroups(t *testing.T) {
-	var caught, caughtUp, corrected int
+	var caught, caughtUp, unknown int
 	for r := range randomtest.Cases(t, randomtest.Size(60, 300)) {
 		g := drawGroup(r)
 		checks := drawChecks(r)
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
 			fake := serveGroup(t, g)
 			for _, check := range checks {
-				plain := fake.run(t, check.args()...)
-				strict := fake.run(t, check.args("--strict")...)
+				lenient := fake.run(t, check.args("--strict=false")...)
+				strict := fake.run(t, check.args()...)
 
 				if g.mustFailStrictly(check) {
 					strict.check(strict.code != exit.OK, "a failure, because the true lag or age exceeds the limit")
-					if plain.code == exit.OK {
+					if lenient.code == exit.OK {
 						caught++
 					}
 				}
 				if g.isVisiblyCaughtUp() {
-					plain.wantCode(exit.OK)
+					lenient.wantCode(exit.OK)
 					strict.wantCode(exit.OK)
 					caughtUp++
 				}
-				want := g.releasedCode(check)
+				want := g.lenientCode(check)
 				if !check.isList && want == exit.OK && g.Reported != "Stable" && len(g.knownPartitions()) == 0 {
 					want = exit.Partial
-					corrected++
+					unknown++
 				}
-				plain.wantCode(want)
-				if plain.code == exit.OK {
-					strict.check(strict.code == exit.OK || strict.code == exit.Partial, "0 or 5, because the check passes without --strict")
+				lenient.wantCode(want)
+				if lenient.code == exit.OK {
+					strict.check(strict.code == exit.OK || strict.code == exit.Partial, "0 or 5, because the check passes with --strict=false")
 				} else {
-					strict.wantCode(plain.code)
+					strict.wantCode(lenient.code)
 				}
 			}
 			checkListOfTopic(t, fake, g, checks[0].lag)
@@ -88,9 +88,9 @@ func TestLimitsOnGeneratedGroups(t *testing.T) {
 			t.Logf("the group: %+v", *g)
 		}
 	}
-	randomtest.Showed(t, "an excess that only --strict catches", caught, 10)
+	randomtest.Showed(t, "an excess that only a strict check catches", caught, 10)
 	randomtest.Showed(t, "a group that has caught up", caughtUp, 10)
-	randomtest.Showed(t, "a group without known partitions", corrected, 5)
+	randomtest.Showed(t, "a group without known partitions", unknown, 5)
 }
 
 // checkListOfTopic checks that --topic does not drop a group that has too much lag in that topic, unless the
@@ -104,7 +104,7 @@ func checkListOfTopic(t *testing.T, fake cluster, g *drawnGroup, limit *int64) {
 	isEmptyWithoutCommit := !g.hasMembers() && !topic.hasCommit()
 	looksUnrelated := isEmptyWithoutCommit || g.looksUnsubscribed(topic)
 	if !looksUnrelated && ofTopic.mustFailStrictly(check) {
-		result := fake.run(t, check.args("--strict", "--topic", topic.Name)...)
+		result := fake.run(t, check.args("--topic", topic.Name)...)
 		result.check(result.code != exit.OK, "a failure, because the true lag exceeds the limit")
 	}
 }
@@ -116,6 +116,9 @@ func (g *drawnGroup) mustFailStrictly(check lagCheck) bool {
 		return false
 	}
 	showsOnlyCommits := !g.hasMembers() && slices.ContainsFunc(g.Topics, drawnTopic.showsCommit)
+	if check.isList && g.isListed() && !g.Denied && !g.hasMembers() && !showsOnlyCommits {
+		return false // it looks like the leftover of a console consumer
+	}
 	var lag int64
 	var age time.Duration
 	for _, topic := range g.Topics {
@@ -178,8 +181,8 @@ func (g *drawnGroup) knownPartitions() (known []knownPartition) {
 	return known
 }
 
-// releasedCode returns the exit code of groupctl 0.11.0.
-func (g *drawnGroup) releasedCode(check lagCheck) int {
+// lenientCode returns the exit code with --strict=false for a group with known partitions.
+func (g *drawnGroup) lenientCode(check lagCheck) int {
 	switch {
 	case g.isListed() && g.Denied:
 		return exit.Partial

@@ -95,14 +95,14 @@ func obstacles() []event {
 			end: func(w *world, _ []*process) { w.atomically(topic, w.fill) },
 		},
 		{
-			name: "a partition is leaderless", adapt: withRecords, end: removeFault, hidesEnds: true,
+			name: "a partition is leaderless", end: removeFault, hidesEnds: true,
 			prepare: func(w *world) {
 				w.fill()
 				fault = w.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets, kmsg.Fetch}, Topic: topic, Partitions: []int32{0}, Err: kerr.LeaderNotAvailable, Count: -1})
 			},
 		},
 		{
-			name: "the partitions are paused, and their leaders move", adapt: withRecords,
+			name:  "the partitions are paused, and their leaders move",
 			begin: func(p *process) { p.PauseAll() },
 			end: func(w *world, all []*process) {
 				w.moveLeaders(math.MaxInt64)
@@ -134,10 +134,7 @@ func obstacles() []event {
 		{
 			name:      "the brokers are unreachable",
 			hidesEnds: true,
-			adapt: func(j *job) {
-				withRecords(j)
-				j.Live = false
-			},
+			adapt:     func(j *job) { j.Live = false },
 			prepare: func(w *world) {
 				w.fill()
 				w.cluster.Refuse()
@@ -183,13 +180,6 @@ func rewindToStart(w *world) {
 	fillAndCommit(w)
 }
 
-// withRecords avoids a start at the end, which a member may fail to resolve in an outage; see the godoc.
-func withRecords(j *job) {
-	if j.Log == startAtEnd {
-		j.Log = plainLog
-	}
-}
-
 // fillAndCommit commits all records, although they are owed.
 func fillAndCommit(w *world) {
 	w.fill()
@@ -231,6 +221,7 @@ func finishJob(w *world, e event) {
 	if w.job.Live {
 		traffic.Go(func() { w.sendTraffic(ctx) })
 	}
+	traffic.Go(func() { w.endTransactions(ctx) })
 
 	var obstructed atomic.Bool
 	obstructed.Store(e.end != nil)
