@@ -37,29 +37,32 @@ func (s *weightSolver) assignGreedily() {
 	clear(s.totalWeight)
 	clear(s.count)
 	s.topics.clear()
-	give := func(rank int, to int32) {
-		s.at[rank] = to
-		s.totalWeight[to] += s.weight[rank]
-		s.count[to] += s.size(int32(rank))
-		s.topics.add(s, int32(rank), to)
-	}
 	free := false
 	for rank, m := range s.at {
 		if m == unassigned {
 			free = true
 		} else {
-			give(rank, m)
+			s.give(int32(rank), m)
 		}
 	}
 	if !free {
 		return
 	}
+	s.fillShort()
 	r := newReceivers(s)
 	for rank, m := range s.at {
 		if m == unassigned {
-			give(rank, r.take(int32(rank)))
+			s.give(int32(rank), r.take(int32(rank)))
 		}
 	}
+}
+
+// give adds a unit to a member's totals.
+func (s *weightSolver) give(rank, to int32) {
+	s.at[rank] = to
+	s.totalWeight[to] += s.weight[rank]
+	s.count[to] += s.size(rank)
+	s.topics.add(s, rank, to)
 }
 
 // loadLowerBound returns a cheap lower bound on the highest load.
@@ -156,15 +159,16 @@ func (s *weightSolver) packer(members, at []int32) func(load float64) bool {
 
 // receivers selects, for each unit in turn, the member with the lowest resulting load. With equal
 // subscriptions it keeps one heap per capacity and checks only the top of each. Otherwise it scans
-// all eligible members.
+// all eligible members, unless a countHeap applies.
 //
 // A unit of at most a third of the fair share may go to any member that stays below the fair share,
 // which leaves freedom to improve topic balance and rack locality. Graham's 4/3 bound still holds:
 // heavier units follow his rule, and loads below the fair share do not affect it.
 type receivers struct {
-	s     *weightSolver
-	heaps []*receiverHeap // one per capacity; nil if subscriptions differ
-	taken heapEntry       // the member that take returned last, if it came from a heap
+	s      *weightSolver
+	heaps  []*receiverHeap // one per capacity; nil if subscriptions differ
+	taken  heapEntry       // the member that take returned last, if it came from a heap
+	counts *countHeap      // nil if it does not apply
 }
 
 // A heapEntry is the position of a member in a heap. The zero value is no member.
@@ -183,6 +187,7 @@ const heapCandidates = 16
 func newReceivers(s *weightSolver) *receivers {
 	r := &receivers{s: s}
 	if !s.same {
+		r.counts = newCountHeap(s)
 		return r
 	}
 	byCapacity := make(map[float64]*receiverHeap)
@@ -219,6 +224,9 @@ func (s *weightSolver) lighter(a, b int32, w float64) bool {
 // take selects the member for a unit. The caller must assign the unit before the next call.
 func (r *receivers) take(rank int32) int32 {
 	s := r.s
+	if r.counts != nil {
+		return r.counts.take(rank)
+	}
 	if r.taken.exists() { // the previous unit has increased its load
 		r.taken.heap.down(r.taken.index)
 	}
@@ -231,7 +239,7 @@ func (r *receivers) take(rank int32) int32 {
 		return r.taken.member()
 	}
 	// There are no heaps, or some cap must be exceeded and the full members have left them.
-	return s.choose(rank, s.p.kinds[s.kind(rank)].eligible)
+	return s.preferLowPenalty(rank, s.lightestEligible(rank))
 }
 
 // lightestAtTop returns the best receiver among each heap's first member with room. That is its root, unless
@@ -311,9 +319,9 @@ func (r *receivers) lowerPenalty(rank int32, lightest heapEntry) heapEntry {
 	return best
 }
 
-// choose returns the best eligible member for the unit, preferring members with room.
-func (s *weightSolver) choose(rank int32, eligible []int32) int32 {
-	w := s.weight[rank]
+// lightestEligible returns the best eligible member for the unit, preferring members with room.
+func (s *weightSolver) lightestEligible(rank int32) int32 {
+	eligible := s.p.kinds[s.kind(rank)].eligible
 	best := eligible[0]
 	fits := s.fits(rank, best)
 	for _, m := range eligible[1:] {
@@ -324,13 +332,22 @@ func (s *weightSolver) choose(rank int32, eligible []int32) int32 {
 			best, fits = m, hasRoom
 		}
 	}
+	return best
+}
+
+// preferLowPenalty is lowerPenalty for a member that came from no receiverHeap.
+func (s *weightSolver) preferLowPenalty(rank, best int32) int32 {
+	w, fits := s.weight[rank], s.fits(rank, best)
 	penalty := s.penalty(rank, best)
 	if penalty == 0 || w > s.share[best]*s.capacity[best]/3 {
 		return best
 	}
 	// Trade at most one unit's weight of balance for a lower penalty.
 	limit := s.load(best, 2*w)
-	for _, m := range eligible {
+	for _, m := range s.p.kinds[s.kind(rank)].eligible {
+		if penalty == 0 {
+			break
+		}
 		if s.load(m, w) <= min(limit, s.share[m]) && s.fits(rank, m) == fits && s.keepsHeadroom(m, w) {
 			if f := s.penalty(rank, m); f < penalty {
 				best, penalty = m, f
@@ -350,90 +367,4 @@ func (s *weightSolver) penalty(rank, m int32) (penalty int) {
 		penalty++
 	}
 	return penalty
-}
-
-// receiverHeap is a min-heap of members with equal capacity, ordered by load, partition count and
-// member number. It avoids container/heap, whose interface calls would dominate the running time.
-type receiverHeap struct {
-	s       *weightSolver
-	members []int32
-	parked  []parkedMember // by ascending room
-}
-
-// A parkedMember has left its heap until the units are light enough for its weight cap.
-type parkedMember struct {
-	member int32
-	room   float64
-}
-
-// prepareFor makes the root a member that can take a unit of that weight, which must not exceed the previous
-// one. Members at their caps are the lightest, so each unit would otherwise have to search past them.
-func (h *receiverHeap) prepareFor(weight float64) {
-	s := h.s
-	for last := len(h.parked) - 1; last >= 0 && h.parked[last].room >= weight; last-- {
-		h.push(h.parked[last].member)
-		h.parked = h.parked[:last]
-	}
-	for len(h.members) > 0 {
-		root := h.members[0]
-		room := s.weightRoom(root, s.headroom)
-		isFull := s.count[root] >= s.p.caps.partitions[root]
-		if !isFull && room >= weight {
-			return
-		}
-		h.pop()
-		if !isFull {
-			i := sort.Search(len(h.parked), func(i int) bool { return h.parked[i].room >= room })
-			h.parked = slices.Insert(h.parked, i, parkedMember{root, room})
-		}
-	}
-}
-
-func (h *receiverHeap) push(m int32) {
-	i := len(h.members)
-	h.members = append(h.members, m)
-	for i > 0 && h.less(m, h.members[(i-1)/2]) {
-		h.members[i] = h.members[(i-1)/2]
-		i = (i - 1) / 2
-	}
-	h.members[i] = m
-}
-
-func (h *receiverHeap) pop() {
-	last := len(h.members) - 1
-	h.members[0] = h.members[last]
-	h.members = h.members[:last]
-	h.down(0)
-}
-
-func (h *receiverHeap) less(a, b int32) bool {
-	if la, lb := h.s.totalWeight[a], h.s.totalWeight[b]; la != lb {
-		return la < lb
-	}
-	if na, nb := h.s.count[a], h.s.count[b]; na != nb {
-		return na < nb
-	}
-	return a < b
-}
-
-func (h *receiverHeap) down(i int) {
-	if i >= len(h.members) {
-		return
-	}
-	moving := h.members[i]
-	for {
-		child := 2*i + 1
-		if child >= len(h.members) {
-			break
-		}
-		if right := child + 1; right < len(h.members) && h.less(h.members[right], h.members[child]) {
-			child = right
-		}
-		if !h.less(h.members[child], moving) {
-			break
-		}
-		h.members[i] = h.members[child]
-		i = child
-	}
-	h.members[i] = moving
 }

@@ -105,6 +105,47 @@ func (s *weightSolver) lowerReach(members []int32, weights []float64, share floa
 	}
 }
 
+// fillShort gives the heaviest unowned units to the members that their partition caps keep short, as the shares
+// assume. Each unit goes to the member that lacks the most weight per free place.
+func (s *weightSolver) fillShort() {
+	if s.maxWeight == nil || !s.same {
+		return
+	}
+	lacks := func(m int32) float64 {
+		return min(s.share[m]*s.capacity[m]-s.totalWeight[m], s.weightRoom(m, s.headroom))
+	}
+	need := make([]float64, len(s.capacity))
+	neediest := newLoadHeap(need, nil, true)
+	update := func(m int32) {
+		places := s.p.caps.partitions[m] - s.count[m]
+		if s.reach[m] < s.maxWeight[m] && places > 0 {
+			need[m] = lacks(m) / float64(places)
+			neediest.fix(m)
+		} else if neediest.place[m] != none {
+			neediest.remove(m)
+		}
+	}
+	members := int32(len(s.capacity))
+	for m := range members {
+		update(m)
+	}
+	for rank := int32(0); int(rank) < len(s.at) && len(neediest.members) > 0; rank++ {
+		m := neediest.members[0]
+		suits := s.weight[rank] <= lacks(m) && s.fits(rank, m)
+		switch {
+		case s.at[rank] != unassigned:
+			continue
+		case suits:
+		case rank < members: // such a heavy unit must not find the best member full
+			m = s.lightestEligible(rank)
+		default:
+			continue
+		}
+		s.give(rank, m)
+		update(m)
+	}
+}
+
 // weightRoom returns the weight that m can still take. A limited member keeps a fraction of its load as headroom:
 // if it were filled up to its weight cap, any growth of a weight would force a move.
 func (s *weightSolver) weightRoom(m int32, headroom float64) float64 {
