@@ -89,7 +89,8 @@ func (m *Member) WaitCaughtUp(ctx context.Context) error {
 
 func (m *Member) newCatchUp() *catchup.Watcher {
 	retries := m.retries
-	cfg := catchup.Config{Channel: m.channel, Member: m.catchUpState, Obstacle: m.consumer.Obstacle}
+	cfg := catchup.Config{Channel: m.channel, Member: m.catchUpState}
+	cfg.Obstacle = m.consumer.Obstacle
 	cfg.IsAuxiliary = func(topic string) bool {
 		isListed := slices.Contains(m.listedTopics, topic) // it may be the user's only topic
 		return retries.IsAuxiliary(topic) && !isListed
