@@ -147,26 +147,35 @@ func (g *Goal) isListed(m Member) bool {
 // Query returns what the next snapshot has to contain.
 func (g *Goal) Query(m Member) Query {
 	q := NewQuery()
-	q.MatchPatterns = g.unmatched != nil
-	q.ListBounds = !g.isListed(m)
-	q.ListStable = q.ListBounds
+	g.AddQuery(&q, m)
+	return q
+}
+
+// AddQuery merges the goal's query into that of other goals.
+func (g *Goal) AddQuery(q *Query, m Member) {
+	if g.unmatched != nil {
+		q.MatchPatterns = true
+	}
+	if !g.isListed(m) {
+		q.ListBounds = true
+		q.ListStable = true
+	}
 	needsVerdict := g.needsVerdict(m)
 	for _, topic := range g.subscribed(m) {
-		q.Topics[topic.name] = NamedPartitions
+		q.Topics[topic.name] = max(q.Topics[topic.name], NamedPartitions)
 		if topic.targets == nil {
 			q.Topics[topic.name] = WholeTopic
 		}
 		for _, t := range topic.targets {
 			switch {
 			case !t.listed:
-				q.Partitions[t.id] = -1
+				q.addPartition(t.id, -1)
 			case t.hasRecords() && needsVerdict:
-				q.Partitions[t.id] = t.epoch
+				q.addPartition(t.id, t.epoch)
 				q.ListStable = q.ListStable || t.isHeldBack()
 			}
 		}
 	}
-	return q
 }
 
 // Observe applies a snapshot of the goal's query. It returns an error if records that the goal waits for are lost.

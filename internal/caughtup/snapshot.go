@@ -32,20 +32,12 @@ func NewQuery() Query {
 	return Query{Topics: make(map[string]Scope), Partitions: make(map[kgox.TopicPartition]int32)}
 }
 
-// Add merges the query of another goal. If two epochs differ, the goal with the later one needs another snapshot.
-func (q *Query) Add(other Query) {
-	q.MatchPatterns = q.MatchPatterns || other.MatchPatterns
-	q.ListBounds = q.ListBounds || other.ListBounds
-	q.ListStable = q.ListStable || other.ListStable
-	for topic, scope := range other.Topics {
-		q.Topics[topic] = max(q.Topics[topic], scope)
-	}
-	for tp, epoch := range other.Partitions {
-		present, ok := q.Partitions[tp]
-		isEarlier := 0 <= epoch && epoch < present
-		if !ok || present < 0 || isEarlier {
-			q.Partitions[tp] = epoch
-		}
+// addPartition names a partition. If the epochs of two goals differ, the one with the later needs another snapshot.
+func (q *Query) addPartition(tp kgox.TopicPartition, epoch int32) {
+	present, ok := q.Partitions[tp]
+	isEarlier := 0 <= epoch && epoch < present
+	if !ok || present < 0 || isEarlier {
+		q.Partitions[tp] = epoch
 	}
 }
 

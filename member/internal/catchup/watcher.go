@@ -27,10 +27,11 @@ type Config struct {
 	caughtup.Config
 }
 
-// A Watcher serves the calls of one member. It is safe for concurrent use, and its lock is taken last.
+// A Watcher serves the calls of one member. It is safe for concurrent use, and the lock mu is taken last.
 type Watcher struct {
 	cfg    Config
 	wanted chan struct{} // capacity 1: next is set
+	member sharedMember
 
 	mu          sync.Mutex
 	next        *pendingSnapshot // nil unless a call waits for a snapshot that has not begun
@@ -42,12 +43,34 @@ type Watcher struct {
 type pendingSnapshot struct {
 	query  caughtup.Query
 	result caughtup.Snapshot // set before done is closed
+	member caughtup.Member   // read after result, because a rewind during the snapshot must count
 	done   chan struct{}
+}
+
+// A sharedMember lets calls share one reading of the member's state, which copies all its positions.
+type sharedMember struct {
+	read func() caughtup.Member
+
+	mu     sync.Mutex // held during read, so that readings never go back in time
+	latest caughtup.Member
+	readAt time.Time
+}
+
+// get returns a reading that is younger than maxAge, or a new one. It is read-only.
+func (s *sharedMember) get(maxAge time.Duration) caughtup.Member {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Since(s.readAt) >= maxAge {
+		s.readAt = time.Now()
+		s.latest = s.read()
+	}
+	return s.latest
 }
 
 // New returns a watcher. Calls of Wait make progress only during Run.
 func New(cfg Config) *Watcher {
 	w := &Watcher{cfg: cfg, wanted: make(chan struct{}, 1)}
+	w.member.read = cfg.Member
 	w.calls, w.cancelCalls = context.WithCancelCause(context.Background())
 	return w
 }
@@ -66,6 +89,7 @@ func (w *Watcher) Run(ctx context.Context) {
 		w.mu.Unlock()
 
 		pending.result = takeSnapshot(ctx, &w.cfg, pending.query)
+		pending.member = w.member.get(0)
 		close(pending.done)
 		if !xtime.Sleep(ctx, snapshotInterval) {
 			return
@@ -73,15 +97,15 @@ func (w *Watcher) Run(ctx context.Context) {
 	}
 }
 
-// schedule adds q to the next snapshot.
-func (w *Watcher) schedule(q caughtup.Query) *pendingSnapshot {
+// schedule adds a goal's query to the next snapshot.
+func (w *Watcher) schedule(g *caughtup.Goal, m caughtup.Member) *pendingSnapshot {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.next == nil {
 		w.next = &pendingSnapshot{query: caughtup.NewQuery(), done: make(chan struct{})}
 		xsync.Signal(w.wanted)
 	}
-	w.next.query.Add(q)
+	g.AddQuery(&w.next.query, m)
 	return w.next
 }
 
@@ -117,15 +141,15 @@ func (w *Watcher) await(ctx context.Context) error {
 	ticker := time.NewTicker(checkInterval)
 	defer ticker.Stop()
 
-	g := caughtup.NewGoal(&w.cfg.Config, w.cfg.Member())
+	g := caughtup.NewGoal(&w.cfg.Config, w.member.get(0))
 	var pending *pendingSnapshot
 	for ctx.Err() == nil && calls.Err() == nil {
-		m := w.cfg.Member()
+		m := w.member.get(checkInterval / 2) // younger than the previous tick
 		if err := g.CheckStopped(m); err != nil {
 			return err
 		}
 		if pending == nil && g.NeedsSnapshot(m) {
-			pending = w.schedule(g.Query(m))
+			pending = w.schedule(g, m)
 		}
 		var taken <-chan struct{}
 		if pending != nil {
@@ -134,7 +158,7 @@ func (w *Watcher) await(ctx context.Context) error {
 
 		select {
 		case <-taken:
-			m = w.cfg.Member() // a rewind during the snapshot must count
+			m = pending.member
 			if err := g.Observe(pending.result, m); err != nil {
 				return err
 			}
