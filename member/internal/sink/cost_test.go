@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -21,6 +22,7 @@ type outage struct {
 	signals [outagePartitions]chan struct{} // never closed
 	failed  []int32                         // the partitions of the records to replace
 	checks  int                             // of acknowledgements
+	apart   bool                            // new calls follow a failed write
 }
 
 // An outageCall is a handler call of one record, and its acknowledgement.
@@ -69,6 +71,7 @@ func newOutage(tb testing.TB, records int) *outage {
 func (o *outage) add(partition int32) {
 	c := &outageCall{outage: o, partition: partition}
 	c.state.Tracker = c
+	c.state.Apart = o.apart
 	c.state.Records = []*kgo.Record{{Topic: "in", Partition: partition}}
 	ctx := context.WithValue(context.Background(), callstate.Key{}, &c.state)
 	if err := o.sink.Add(ctx, c.state.Records); err != nil {
@@ -106,6 +109,31 @@ func TestOutageCostsTheSameWhateverTheBacklog(t *testing.T) {
 		few, many := checks(600), checks(6000)
 		if many > few {
 			t.Errorf("got %d checks of acknowledgements with 6,000 records, want at most the %d with 600", many, few)
+		}
+	})
+}
+
+func TestWaitCostsTheSameWhateverTheFailedCalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		checks := func(calls int32) int {
+			o := newOutage(t, outagePartitions*10)
+			o.apart = true
+			for i := range calls {
+				o.add(i % outagePartitions)
+			}
+			w := o.sink.writer
+			w.backoff.until = time.Now().Add(time.Second)
+			w.next()
+			o.checks = 0
+			for range 10 {
+				w.backlog.continues()
+				w.next()
+			}
+			return o.checks
+		}
+		few, many := checks(100), checks(1000)
+		if many > few {
+			t.Errorf("got %d checks of acknowledgements with 1,000 failed calls, want at most the %d with 100", many, few)
 		}
 	})
 }
