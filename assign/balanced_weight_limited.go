@@ -106,36 +106,41 @@ func (s *weightSolver) lowerReach(members []int32, weights []float64, share floa
 }
 
 // fillShort gives the heaviest unowned units to the members that their partition caps keep short, as the shares
-// assume. Each unit goes to the member that lacks the most weight per free place.
+// assume. Of those that lack a unit's weight, it chooses the one that lacks the most per free place.
 func (s *weightSolver) fillShort() {
 	if s.maxWeight == nil || !s.same {
 		return
 	}
-	lacks := func(m int32) float64 {
-		return min(s.share[m]*s.capacity[m]-s.totalWeight[m], s.weightRoom(m, s.headroom))
-	}
-	need := make([]float64, len(s.capacity))
-	neediest := newLoadHeap(need, nil, true)
+	members := int32(len(s.capacity))
+	lacks, perPlace := make([]float64, members), make([]float64, members)
+	waiting := newLoadHeap(lacks, nil, true) // until the units are light enough
+	ready := newLoadHeap(perPlace, nil, true)
+	scarce := s.arePlacesScarce()
 	update := func(m int32) {
+		waiting.remove(m)
+		ready.remove(m)
 		places := s.p.caps.partitions[m] - s.count[m]
-		if s.reach[m] < s.maxWeight[m] && places > 0 {
-			need[m] = lacks(m) / float64(places)
-			neediest.fix(m)
-		} else if neediest.place[m] != none {
-			neediest.remove(m)
+		isShort := s.reach[m] < s.maxWeight[m] || scarce && s.p.caps.partitions[m] != noCap
+		if isShort && places > 0 && s.participates[m] {
+			lacks[m] = min(s.share[m]*s.capacity[m]-s.totalWeight[m], s.weightRoom(m, s.headroom))
+			perPlace[m] = lacks[m] / float64(places)
+			waiting.fix(m)
 		}
 	}
-	members := int32(len(s.capacity))
 	for m := range members {
 		update(m)
 	}
-	for rank := int32(0); int(rank) < len(s.at) && len(neediest.members) > 0; rank++ {
-		m := neediest.members[0]
-		suits := s.weight[rank] <= lacks(m) && s.fits(rank, m)
+	for rank := int32(0); int(rank) < len(s.at) && len(waiting.members)+len(ready.members) > 0; rank++ {
+		for len(waiting.members) > 0 && lacks[waiting.members[0]] >= s.weight[rank] {
+			ready.fix(waiting.members[0])
+			waiting.remove(waiting.members[0])
+		}
+		var m int32
 		switch {
 		case s.at[rank] != unassigned:
 			continue
-		case suits:
+		case len(ready.members) > 0 && s.fits(rank, ready.members[0]):
+			m = ready.members[0]
 		case rank < members: // such a heavy unit must not find the best member full
 			m = s.lightestEligible(rank)
 		default:
@@ -144,6 +149,17 @@ func (s *weightSolver) fillShort() {
 		s.give(rank, m)
 		update(m)
 	}
+}
+
+// arePlacesScarce reports whether every member has a cap, and some are limited. Those with only a weight cap then
+// have to take the many light units.
+func (s *weightSolver) arePlacesScarce() bool {
+	for m, participates := range s.participates {
+		if participates && s.p.caps.partitions[m] == noCap && math.IsInf(s.maxWeight[m], 1) {
+			return false
+		}
+	}
+	return slices.Contains(s.limited, true)
 }
 
 // weightRoom returns the weight that m can still take. A limited member keeps a fraction of its load as headroom:
