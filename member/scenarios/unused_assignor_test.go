@@ -28,6 +28,7 @@ func TestUnusedAssignorIsReportedAfterTenMinutes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+				kafka.AllowFallback() // the test counts these events
 				kafka.CreateTopic("t", 2)
 				quiet := []kgo.Opt{kgo.HeartbeatInterval(10 * time.Second), kgo.FetchMaxWait(time.Minute)}
 				cfg := member.Config{Group: "g", Topics: []string{"t"}, Client: quiet, RetryDelays: []time.Duration{time.Second}}
