@@ -200,3 +200,27 @@ func TestSinkTakesNoBadRecordForARateLimitAfterAnOutage(t *testing.T) {
 		}
 	})
 }
+
+func TestSinkKeepsARedeliveredCallThatFailsAfterAnUnavailableWrite(t *testing.T) {
+	withStore(t, func(t *testing.T, s *store) {
+		s.ProduceRecords(&kgo.Record{Topic: "in"})
+		// The first two failures reach the member. The last one divides the redelivered call's records.
+		results := []error{errDown, errDown, member.Unavailable(errDown), errDown}
+		s.reject = func(context.Context, []*kgo.Record) (err error) {
+			if len(results) > 0 {
+				err, results = results[0], results[1:]
+			}
+			return err
+		}
+		sink := member.Sink(member.SinkConfig{}, s.write)
+		doubled := func(ctx context.Context, records []*kgo.Record) error {
+			return sink(ctx, slices.Concat(records, records))
+		}
+		cfg := member.Config{Group: "g", Topics: []string{"in"}}
+		s.StartFunc(cfg, func(ctx context.Context, m *member.Member) error { return m.RunUntil(ctx, doubled) })
+		time.Sleep(time.Minute)
+		if committed := s.Committed("g", "in")[0]; committed != 1 {
+			t.Errorf("got the commit %d after %d failed writes, want 1", committed, s.failures())
+		}
+	})
+}

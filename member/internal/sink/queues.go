@@ -57,8 +57,14 @@ func (qs *queues) dropEnded() bool {
 	return qs.main.dropEnded() || len(qs.apart) > 0
 }
 
-// hasPart is like dropEnded, but stops at the first queue with a part.
+// hasPart reports whether a part is left. It removes no queue, so it may be called during a write: the write's
+// queue can be empty, and gets the batch back after a failure.
 func (qs *queues) hasPart() bool {
+	return qs.main.dropEnded() || slices.ContainsFunc(qs.apart, (*queue).dropEnded)
+}
+
+// dropLeading is like dropEnded, but stops at the first queue with a part.
+func (qs *queues) dropLeading() bool {
 	for len(qs.apart) > 0 && !qs.apart[0].dropEnded() {
 		qs.apart[0] = nil
 		qs.apart = qs.apart[1:]
