@@ -188,7 +188,8 @@ func (w *randomRun) handlerProblem(ends []logEnd) string {
 			want++
 		}
 		if handled := w.c.ledger.handledBelow("g", end.topic, end.partition); handled < want {
-			return fmt.Sprintf("%d records of %s are handled, want at least %d", handled, end.place, want)
+			now := w.c.PartitionInfo(end.topic, end.partition)
+			return fmt.Sprintf("%d of the %d records of %s on broker %d are handled, want at least %d", handled, now.HighWatermark, end.place, now.Leader, want)
 		}
 	}
 	return ""
