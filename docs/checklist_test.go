@@ -16,14 +16,12 @@ import (
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
-// checklistConfig is the configuration of the production checklist, for the test's cluster.
+// checklistConfig is the configuration of the production checklist, without its brokers and metrics.
 func checklistConfig() member.Config {
 	return member.Config{
 		Group:           "billing",
 		Topics:          []string{"orders"},
-		HandOver:        true,
 		DeadLetterTopic: "orders.dead",
-		HooksConfig:     member.HooksConfig{Announce: true},
 	}
 }
 
@@ -32,11 +30,11 @@ func TestChecklistConfigIsThatOfThePage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	fields := regexp.MustCompile(`(?s)member\.Config\{\n(.*?)HooksConfig:`)
+	fields := regexp.MustCompile(`(?s)member\.Config\{\n(.*?)(?:HooksConfig:|\n\t\}\n)`)
 	words := func(text string) string {
 		found := fields.FindStringSubmatch(text)
 		if found == nil || !strings.Contains(found[1], "DeadLetterTopic:") {
-			t.Fatal("got no member.Config with DeadLetterTopic before HooksConfig, want one")
+			t.Fatal("got no member.Config with DeadLetterTopic, want one")
 		}
 		return strings.Join(strings.Fields(found[1]), " ")
 	}
