@@ -16,34 +16,77 @@ import (
 	"github.com/groupkit/groupkit/member/internal/lease"
 )
 
-// heartbeat is the lease.Source for the protocol in use.
+// A leaseState says what a heartbeat has to prove. Handlers run only under a valid lease, which any accepted
+// heartbeat renews. In the other states the member may have been evicted, so handlers wait for a confirmation: a
+// heartbeat that proves that it was not.
+type leaseState int
+
+const (
+	leaseValid     leaseState = iota
+	leaseNew                  // a classic member has joined, and awaits its first confirmation
+	leaseSuspended            // for any other cause, such as an expiry or a rejected commit
+)
+
+// leaseStateOf takes the keeper's reason why no work may run, which is nil under a valid lease.
+func leaseStateOf(suspended error) leaseState {
+	switch suspended {
+	case nil:
+		return leaseValid
+	case lease.ErrUnconfirmed:
+		return leaseNew
+	}
+	return leaseSuspended
+}
+
+// heartbeat is the lease.Source for the protocol in use. lease.Accepted tells whether the result shows that the
+// member is in the group: that includes lease.ErrRebalancing as well as nil.
 func (s *Session) heartbeat(ctx context.Context, suspended error) (sent time.Time, result error) {
-	defer func() { s.noteConfirmation(ctx, suspended, sent, result) }()
+	state := leaseStateOf(suspended)
+	defer func() { s.noteConfirmation(ctx, state, sent, result) }()
 	if s.usesKIP848() {
 		return s.heartbeats.Confirm(ctx, s.cfg.Channel)
 	}
-	source := lease.Classic{Route: s.cfg.Channel.Coordinator(channel.Urgent), Settings: s.settings, Identity: s.client.GroupMetadata, Interpret: s.interpret}
-	id, _ := s.client.GroupMetadata()
-	if suspended == nil {
-		return source.Heartbeat(ctx, id)
-	}
-	// Retries can take much longer than a session, and must not hide that handlers are waiting.
-	overdue := time.AfterFunc(s.settings.Session, func() { s.noteConfirmation(ctx, suspended, time.Time{}, context.DeadlineExceeded) })
-	defer overdue.Stop()
-	if sent, result = s.confirm(ctx, source, id, suspended); lease.Accepted(result) {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		sent = s.recent.Extend(s.settings, id, sent)
-	}
-	return sent, result
+	return s.classicHeartbeat(ctx, state)
 }
 
-func (s *Session) confirm(ctx context.Context, source lease.Classic, id string, suspended error) (sent time.Time, result error) {
-	if synced := s.synced.Load(); suspended == lease.ErrUnconfirmed && synced != nil {
-		ctx, cancel := context.WithDeadline(ctx, synced.Add(s.settings.Rebalance))
+// classicHeartbeat renews a valid lease, and confirms any other.
+func (s *Session) classicHeartbeat(ctx context.Context, state leaseState) (sent time.Time, result error) {
+	source := lease.Classic{
+		Route:     s.cfg.Channel.Coordinator(channel.Urgent),
+		Settings:  s.settings,
+		Identity:  s.client.GroupMetadata,
+		Interpret: s.interpret,
+	}
+	id, _ := s.client.GroupMetadata()
+	if state == leaseValid {
+		return source.Heartbeat(ctx, id)
+	}
+
+	// Retries can take much longer than a session, and must not hide that handlers are waiting.
+	overdue := time.AfterFunc(s.settings.Session, func() {
+		s.noteConfirmation(ctx, state, time.Time{}, context.DeadlineExceeded)
+	})
+	defer overdue.Stop()
+	sent, result = s.confirm(ctx, source, id, state)
+	if !lease.Accepted(result) {
+		return sent, result
+	}
+
+	// A slow confirmation alone would give an expired lease, so kgo's heartbeats since then count too.
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.recent.Extend(s.settings, id, sent), result
+}
+
+// confirm sends a classic confirmation. For a rebalance timeout after its SyncGroup, a new member cannot have
+// missed a rebalance, so it need not probe for a loading coordinator first.
+func (s *Session) confirm(ctx context.Context, source lease.Classic, id string, state leaseState) (sent time.Time, result error) {
+	synced := s.synced.Load()
+	if state == leaseNew && synced != nil {
+		justSynced, cancel := context.WithDeadline(ctx, synced.Add(s.settings.Rebalance))
 		defer cancel()
-		sent, result = source.ConfirmSynced(ctx, id)
-		if ctx.Err() == nil {
+		sent, result = source.ConfirmSynced(justSynced, id)
+		if justSynced.Err() == nil {
 			return sent, result
 		}
 	}
@@ -53,7 +96,8 @@ func (s *Session) confirm(ctx context.Context, source lease.Classic, id string, 
 // acknowledged applies a classic heartbeat of kgo that the coordinator has accepted. It travels on another
 // connection than ours, so together they keep a lease that either alone would lose.
 func (s *Session) acknowledged(req *kmsg.HeartbeatRequest, sent time.Time, stable bool) {
-	if id, _ := s.cfg.Channel.Client().GroupMetadata(); id != req.MemberID {
+	id, _ := s.cfg.Channel.Client().GroupMetadata()
+	if id != req.MemberID {
 		return
 	}
 	result := lease.ErrRebalancing
@@ -63,7 +107,8 @@ func (s *Session) acknowledged(req *kmsg.HeartbeatRequest, sent time.Time, stabl
 		s.mu.Unlock()
 		result = nil
 	}
-	if l, suspended := s.keeper.Current(); l != nil && suspended == nil {
+	l, suspended := s.keeper.Current()
+	if l != nil && suspended == nil { // only a confirmation ends a suspension
 		l.Renew(sent, result)
 	}
 	if s.cfg.Classic != nil {
@@ -72,20 +117,8 @@ func (s *Session) acknowledged(req *kmsg.HeartbeatRequest, sent time.Time, stabl
 }
 
 // noteConfirmation records and logs why a heartbeat leaves the handlers suspended.
-func (s *Session) noteConfirmation(ctx context.Context, suspended error, sent time.Time, result error) {
-	var err error
-	unreachable := s.cfg.Channel.CoordinatorErr()
-	switch l, _ := s.keeper.Current(); {
-	case suspended == nil || l == nil || errors.Is(ctx.Err(), context.Canceled) || errors.Is(result, lease.ErrLost):
-	case !lease.Accepted(result) && kgox.IsRefusal(unreachable):
-		err = fmt.Errorf("cannot confirm the lease with the coordinator: %w", unreachable)
-	case !lease.Accepted(result):
-		if !errors.Is(result, kerr.IllegalGeneration) { // a JoinGroup response is in flight
-			err = fmt.Errorf("cannot confirm the lease with the coordinator; if it is slow, raise kgo.SessionTimeout: %w", result)
-		}
-	case !s.usesKIP848() && time.Since(sent) >= l.Length():
-		err = fmt.Errorf("cannot confirm the lease, because the coordinator responds too slowly for a session timeout of %s; raise kgo.SessionTimeout", s.settings.Session)
-	}
+func (s *Session) noteConfirmation(ctx context.Context, state leaseState, sent time.Time, result error) {
+	err := s.whyUnconfirmed(ctx, state, sent, result)
 	s.mu.Lock()
 	s.unconfirmed = err
 	warn := err != nil && s.warnings.Allow(err)
@@ -95,6 +128,31 @@ func (s *Session) noteConfirmation(ctx context.Context, suspended error, sent ti
 	}
 }
 
+// whyUnconfirmed explains why a heartbeat did not confirm the lease. It returns nil if the user has nothing to fix.
+func (s *Session) whyUnconfirmed(ctx context.Context, state leaseState, sent time.Time, result error) error {
+	unreachable := s.cfg.Channel.CoordinatorErr()
+	l, _ := s.keeper.Current()
+	accepted := lease.Accepted(result)
+	switch {
+	case state == leaseValid || l == nil:
+		return nil // there is no lease to confirm
+	case errors.Is(ctx.Err(), context.Canceled):
+		return nil // the result says nothing about the coordinator
+	case errors.Is(result, lease.ErrLost):
+		return nil // the keeper reports a loss as the cause of the suspension
+	case !accepted && kgox.IsRefusal(unreachable):
+		return fmt.Errorf("cannot confirm the lease with the coordinator: %w", unreachable)
+	case !accepted && errors.Is(result, kerr.IllegalGeneration):
+		return nil // a JoinGroup response is in flight
+	case !accepted:
+		return fmt.Errorf("cannot confirm the lease with the coordinator; if it is slow, raise kgo.SessionTimeout: %w", result)
+	case !s.usesKIP848() && time.Since(sent) >= l.Length(): // accepted, but its lease has already expired
+		return fmt.Errorf("cannot confirm the lease, because the coordinator responds too slowly for a session timeout of %s; raise kgo.SessionTimeout", s.settings.Session)
+	}
+	return nil
+}
+
+// interpret is lease.Classic.Interpret: a heartbeat that succeeds while the member rejoins counts as a rebalance.
 func (s *Session) interpret(generation int32, result error) error {
 	switch {
 	case s.cfg.Classic != nil:
