@@ -3,7 +3,6 @@ package otel_test
 import (
 	"context"
 	"log"
-	"log/slog"
 	"os/signal"
 	"syscall"
 
@@ -27,7 +26,6 @@ func ExampleInstrument() {
 		Group: "billing", Topics: []string{"orders"},
 		Client: []kgo.Opt{kgo.SeedBrokers("localhost:9092")},
 	}
-	config.Logger = slog.Default() // Instrument sets OnEvent, which turns the default warnings off
 	otel.Instrument(&config)
 	m, err := member.New(config)
 	if err != nil {

@@ -2,7 +2,6 @@
 // group member. It is a separate module, so the core library does not depend on
 // OpenTelemetry.
 //
-//	config.Logger = slog.Default() // Instrument sets OnEvent, which turns the default warnings off
 //	otel.Instrument(&config)
 //	m, err := member.New(config)
 //
