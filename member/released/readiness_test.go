@@ -10,7 +10,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// production has the settings of the production checklist that affect readiness.
+// production has the settings of the production checklist and its tuning that affect readiness.
 var production = member.Config{StallTimeout: 5 * time.Minute, OnFailure: member.DeadLetterPermanent}
 
 func TestReadinessNeedsNeitherRecordsNorPartitions(t *testing.T) {

@@ -32,7 +32,7 @@ func TestMembersOnTheOldestSupportedKafka(t *testing.T) {
 	}
 }
 
-// productionConfigIsDeployed restarts each member of a group with the options of
+// productionConfigIsDeployed restarts each member of a group with the tuned options of
 // docs/start/production-checklist.md and a leader hook, under live traffic.
 func productionConfigIsDeployed(t *testing.T, c *cluster.Cluster) {
 	const size, partitions = 3, 6

@@ -74,8 +74,8 @@ func autoBalance(_ *seat, config *member.Config) {
 	config.MaxBatch = maxBatch
 }
 
-// production is the configuration of docs/start/production-checklist.md with AutoBalance. Concurrency is the
-// default, so the only limit is the mutex inside the handler.
+// production is the tuned configuration of docs/start/production-checklist.md with AutoBalance. Concurrency is
+// the default, so the only limit is the mutex inside the handler.
 func production(s *seat, config *member.Config) {
 	config.AutoBalance, config.HandOver = true, true
 	config.StallTimeout, config.DeadLetterTopic = 5*time.Minute, s.deadLetters

@@ -47,7 +47,8 @@ func consumeBatchesWithChecklist(j *job) error {
 	return runBatches(j, cfg)
 }
 
-// checklistConfig returns the configuration of docs/start/production-checklist.md.
+// checklistConfig returns the configuration of docs/start/production-checklist.md with its tuning: static
+// membership, HandOver, a 20 s session and StallTimeout.
 func checklistConfig(j *job) member.Config {
 	metrics := prom.New(j.group)
 	cfg := memberConfig(j)
