@@ -10,6 +10,8 @@ import (
 )
 
 // BenchmarkGrowth assigns new and settled groups of two sizes. A settled group's weights have changed by up to 1%.
+//
+// Each member has 90 partitions, and a quarter of the members have a cap.
 func BenchmarkGrowth(b *testing.B) {
 	for _, c := range []struct {
 		name    string

@@ -56,6 +56,13 @@ type failureScenario struct {
 //
 // The members have the default Config with DeadLetterPermanent. Counts vary between runs, because
 // their backoff has jitter, and because the order of fetched partitions decides which bad rows share a batch.
+//
+// A write that contains a bad row fails with a Permanent error. The kgo loop has the Sink's batch size, halves a
+// rejected batch, and in an outage backs off from 100 ms to 10 s, as a member does.
+//
+// A batch handler is called and retried for each partition separately, so its writes in an outage grow with the
+// number of partitions. A Sink backs off as a whole. Unless the error is marked as Unavailable, it also halves its
+// batch, and tries each partition once.
 func TestFailureCost(t *testing.T) {
 	if os.Getenv("GROUPKIT_FULL") == "" {
 		t.Skip("this measurement is slow: run `make bench-failure` or `make full`")

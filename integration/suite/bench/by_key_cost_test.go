@@ -45,6 +45,13 @@ const (
 // BenchmarkByKeyVersusParallelConsumer compares ByKey with Confluent's Parallel Consumer, on the
 // same topic and with the same concurrency. Each side runs in its own process; see costSides. It
 // prints a Markdown table.
+//
+// Both sides handle 100 records at a time, from a backlog of 1 KiB records with 9,999 keys in three partitions.
+// Each runs twice, and warms up for 1.5 million records or 20 s, whichever ends first. Handlers sleep, so with 10
+// ms per record neither side can exceed 10,000 records per second.
+//
+// The Parallel Consumer has a 512 MB heap, the default max.poll.records, and a buffer of 10,000 records, whereas
+// MaxAhead allows that many per partition.
 func BenchmarkByKeyVersusParallelConsumer(b *testing.B) {
 	build := exec.CommandContext(b.Context(), "mvn", "-q", "-B", "-f", "parallelconsumer/pom.xml", "process-classes")
 	if out, err := build.CombinedOutput(); err != nil {

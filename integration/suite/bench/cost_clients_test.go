@@ -92,6 +92,14 @@ type clientWorkload struct {
 
 // BenchmarkClients compares a Member with other libraries, and prints a Markdown table of medians. Each run is a new
 // process and group.
+//
+//   - The CPU times per record of a backlog are medians of nine runs, and the rest of three.
+//   - A Member with metrics has the tuned configuration of the production checklist, and sarama records the same
+//     three series for each record. The batch handler has a MaxBatch of 100, and records one duration per call.
+//   - The other clients commit every second and write asynchronously, as their documentation advises for
+//     throughput.
+//   - Behind is the first 40 s of a backlog in 24 partitions, with sixfold zstd compression and 5 ms per record.
+//     The clients run side by side.
 func BenchmarkClients(b *testing.B) {
 	c := newClientBench(b, 1)
 	large, _ := c.input(gridCell{Partitions: 12}, gridWindow/2)
@@ -173,6 +181,12 @@ const (
 )
 
 // BenchmarkBehind prints the peak memory of slow members that start behind a compressed backlog on three brokers.
+//
+// The backlog is JSON logs. Records have 1,000 bytes and take 5 ms each. Producer batches have up to 128 KiB before
+// zstd compresses them 12- to 13-fold.
+//
+// The live topic gets one batch per partition every 0.3 s. Its five members run one after the other for 20 s, and
+// the lag is their highest at the end.
 func BenchmarkBehind(b *testing.B) {
 	c := newClientBench(b, 3)
 	few, _ := c.input(gridCell{Partitions: 24, Shape: gridLogs}, gridWindow/2)

@@ -31,6 +31,10 @@ const (
 
 // TestStandbyFailover kills processes of examples/standby under live traffic, and prints how long records waited.
 // Each fault has its own group and topic. The groups mostly sleep, so they run side by side.
+//
+// Each group has six static members in three racks, a 20 s session, and 24 partitions with two records per second
+// each. Loading a partition is a 60 s sleep, and storing a batch takes 20 ms. A wait varies by up to 3 s with the
+// timing of the heartbeats.
 func TestStandbyFailover(t *testing.T) {
 	cluster.Full(t)
 	binary := filepath.Join(t.TempDir(), "standby")

@@ -19,7 +19,7 @@
 //     broker.session.timeout.ms is 5 s.
 //
 // Each setup runs alone, once the machine is idle; only the two stateful setups run side by side. All clients have
-// the same session timeout, fetch wait and commit interval.
+// the same fetch wait, a 45 s session, a commit every second, and by default 3 s heartbeats.
 //
 // Single runs vary, and -repeat measures five. In a coordinator failure, it varies most how many members of a peer
 // drop their partitions.

@@ -31,6 +31,9 @@ type phase struct {
 }
 
 // compareStateful measures the stateful setups side by side, and prints their table.
+//
+// groupkit uses WarmUp and HandOver, and kgo pauses new partitions while it loads in the background. Without
+// WarmUp, groupkit waits for the state too. During a warm-up, both members hold the state.
 func compareStateful(ctx context.Context, setups []setup) (err error) {
 	// With Kafka's default delay, the first members join in one rebalance and load their state once.
 	c, err := cluster.New(ctx, cluster.WithPatience(), cluster.WithProperty("group.initial.rebalance.delay.ms", ""))

@@ -10,6 +10,16 @@
 // A record takes 200 ms on average. Records arrive in a burst once a second, so some wait almost a second even
 // when no member is overloaded. The hot load equals 6.56 members. loads.go describes the distributions of rates
 // and handler times, and setups.go the configuration of each client.
+//
+// With hot partitions, the partitions' rates differ. With expensive records, their handler times differ. The
+// two slow members take twice as long for each record. The search for the smallest group tries 7, 8, 12 and 16
+// members.
+//
+// The setup AutoBalance has a Concurrency of 1, whereas AutoBalance pool has to detect the same limit inside
+// the handler. Rate weights uses assign.Balanced with each partition's arrival rate as its weight.
+//
+// kgo, sarama and Java balance partition counts, so a member stays overloaded and its waits grow for as long as
+// the test runs. Their results depend on which hot partitions share a member, which varies between runs.
 package main
 
 import (
