@@ -86,7 +86,8 @@ const (
 	//   - An [assign.Pin] allows only this member to own the partition.
 	//   - [HooksConfig.OnPlan] ignores the request, which it can see in
 	//     [assign.Member.Refused], or it vetoes the plan or fails.
-	//   - A partial assignor fails, or a [Hold] is in effect.
+	//   - A partial assignor fails, or a [Hold] is in effect. If any other assignor
+	//     fails, the partition still moves.
 	//
 	// With [assign.Balanced.CoPartition], the co-partitioned partitions move too.
 	// If the assignor ignores the request, as [assign.Range] does, the leader
@@ -109,6 +110,13 @@ const (
 // or the offset is past the log end offset, for example after offsets or the
 // topic were restored from a backup. EventOutOfRange is emitted with either
 // action.
+//
+// If retention emptied the whole log, the event can take a minute.
+//
+// A broker that has lost its controller still responds as a leader, with an
+// outdated log. So before the member calls a commit past the end, it asks several
+// brokers for the leader. If the commit is from a later leader epoch and no second
+// broker responds, the partition waits, and [Member.Health] says why.
 type OutOfRangeAction int
 
 const (

@@ -6,6 +6,14 @@
 // therefore holds up no other, and a graceful rebalance aborts no transaction. A busy
 // member paces its transactions; see [Config].
 //
+// If the transform is slow, its output is committed every second. On a backlog, a
+// transaction is limited by the partition's share of Config.BufferBytes. Raise that for
+// larger transactions, of up to 16 MiB of output.
+//
+// After a partition moves, processing resumes later than with kgo's own transactions,
+// because the new owner first connects a producer and fences the previous owner's. Check
+// your cluster's limits on connections and logins per second.
+//
 // # The second group
 //
 // A transaction commits the partition's next offset to a group without members,
@@ -32,4 +40,8 @@
 //
 // Dead letters are written outside the transaction, at least once. After a crash,
 // a dead-lettered record may be transformed again, and may then succeed.
+//
+// If the input topic is deleted, the transaction is aborted, and Config.OnRecreated
+// applies. Older brokers identify a topic only by name in an offset commit. With
+// those, the member first finishes the old topic's queued records.
 package transact
