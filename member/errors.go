@@ -59,6 +59,8 @@ var (
 // ErrVeto is the error that [HooksConfig.OnPlan] returns to reject the proposed
 // assignment. Members then keep their partitions, and each unowned partition
 // goes to the subscriber that has the fewest partitions.
+//
+// The leader does not trigger another rebalance to try again.
 var ErrVeto = planner.ErrVeto
 
 // ErrTermDone is the error that [HooksConfig.Lead] should return, possibly
@@ -138,6 +140,9 @@ var ErrRecreated = consume.ErrRecreated
 
 // ErrRetryTopic is wrapped by Failure.Err when the record could not be written
 // to its retry topic; see Config.RetryDelays.
+//
+// While the member cannot connect or log in, it keeps retrying the write instead.
+// To reach OnFailure in that case too, set kgo.RecordDeliveryTimeout below 30 s.
 var ErrRetryTopic = retry.ErrRetryTopic
 
 // ErrDeadLetter means that records could not be written to

@@ -139,6 +139,18 @@ const (
 // A RecreatedAction selects what happens when a topic is deleted, and possibly
 // recreated with the same name. Deletion removes its committed offsets and any
 // unhandled records.
+//
+// These are the special cases of a recreated topic:
+//
+//   - If records are queued, the member handles the old topic's records, and may
+//     commit their offsets. A groupkit member that gets the partition next
+//     recognizes the old topic's ID in that commit and ignores it, even with
+//     [RecreatedStop]. Any other client would resume from that offset, and skip
+//     the new topic's first records.
+//   - If no member runs, the next member starts like a new group: with AtEnd, it
+//     skips the records that the new topic already has.
+//   - In a KIP-848 group, one member can start a partition while another still
+//     drains the same partition of the deleted topic.
 type RecreatedAction int
 
 const (
