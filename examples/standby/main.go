@@ -13,8 +13,19 @@
 //	placement.go  runs on the leader: promotes copies, and places standbys
 //	messages.go   the formats of JoinData and Plan.Data
 //
-// counter.go and journal.go stand in for your state and your database. docs/library/stateful.md has the
-// costs and requirements.
+// counter.go and journal.go stand in for your state and your database. 
+//
+// Members report their copies in JoinData. The leader's OnPlan gives a lost member's partitions to their copies, and
+// names new standbys in Plan.Data. Warm moves then restore the balance. Start still fences and catches up, so state
+// stays exact.
+//
+// # Costs and requirements
+//
+//   - Standbys need twice the memory for state, and more after a move: a replaced copy stays for WarmUp, and until its
+//     replacement is loaded. With two racks, each holds all state, even if it has one member.
+//   - Each standby reads its changes from the store every second. A deploy needs at least twice the loads, and a
+//     member's loads run concurrently.
+//   - The group must use the classic protocol, with WarmUp, and without Hold or topic patterns.
 //
 // # Limits
 //

@@ -11,4 +11,19 @@
 //	plan, err := topic.PlanReplay(ctx, deadletters.Request{Filter: deadletters.Filter{Error: "503"}})
 //	…
 //	result, err := topic.Replay(ctx, plan, 100) // records per second
+//
+// # Limits
+//
+// These limits also apply to the commands of 'groupctl dead-letters':
+//
+//   - If the dead-letter topic has an open transaction, they cannot read past it, and warn if it
+//     hides records. 'replay --execute' sends the other records, and exits with 5.
+//   - If the filters of an earlier replay were too long to store, such as dozens of --at, 'replay'
+//     refuses the records that it may have sent, until you delete its progress group.
+//   - If a record batch expands to more than 256 MiB, 'list' and 'show' report its offsets,
+//     continue after it, and exit with 5. 'replay' sends nothing until you pass the batch's first
+//     offset to --skip.
+//   - If there are over 1,000 distinct errors, 'list' prints the 1,000 with the most records, and
+//     warns how many records it left out. Each count can then be too low by up to 0.1% of all
+//     records.
 package deadletters

@@ -48,4 +48,33 @@
 //
 // The advice mentions skipping a record only if a member logged a failure on that single record, and
 // no other partition fails. The suggested command is always a dry run.
+//
+// # Order of the verdicts
+//
+// An ongoing fault precedes faults that ended over a minute ago. If a partition is stalled and its
+// owners keep crashing or being evicted, [Stalled] precedes [LeavesRepeatedly], [SlowToRejoin],
+// [SessionExpired], [RollingRestart], [FallingBehind] and [Unexplained], even if they are more
+// certain. A single record can cause them all, by crashing each owner or by outlasting
+// max.poll.interval.ms. The usual order applies if only one of several clients keeps leaving, and too
+// often for that timeout to be the reason.
+//
+// # Limits
+//
+//   - A job that keeps returning with the same client id and host looks like a crash loop, and gets
+//     [LeavesRepeatedly].
+//   - A cooperative rebalance that takes two phases counts as two rebalances with the same cause.
+//   - Some healthy groups look stalled; see "Groups to exclude" in docs/groupctl/alerts.md.
+//   - Without the offsets log, a short run cannot tell an abandoned topic, a group that never
+//     commits, or short-lived members from a healthy group.
+//   - If record timestamps are event times and traffic comes in bursts, a slow member can seem to be
+//     catching up.
+//   - If members share a client id and host, only instance ids show which one restarted.
+//   - The checks show the brokers' current state, so they do not reveal an outage that is over.
+//   - franz-go leaves a missing topic out of a classic subscription, so it cannot be reported as
+//     [MissingTopic].
+//   - A share group has no commit history, so its stalls are only [Possible].
+//   - Compaction removes old generations from the offsets log.
+//   - To match polls and member logs with rebalances, all clocks should agree within about two
+//     seconds.
+//   - On idle partitions, nothing shows that a member has died, unless it commits when idle.
 package explain

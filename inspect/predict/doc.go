@@ -54,4 +54,17 @@
 // than the steps. To simulate the periodic preferred election (auto.leader.rebalance.enable), add
 // an [ElectPreferred] step. The next controller is unpredictable, so [Controller.Candidates] lists
 // every live voter.
+//
+// A prediction for a live cluster makes these assumptions:
+//
+//   - A broker that is already down has crashed.
+//   - Without a controller quorum, a controlled shutdown counts as a crash.
+//   - A controller node that does not fetch the metadata log for 2 s counts as down.
+//   - Topic configs are read from one broker. If they are unknown, or unclean elections depend on
+//     that broker's own config, [Change.Alternatives] has the other outcome.
+//   - A reassignment in progress is ignored, with a warning.
+//   - The preferred and unclean elections that the controller runs every five minutes are ignored.
+//   - If more than four replicas of a partition fail, Change.Alternatives may omit possible
+//     leaders.
+//   - With ZooKeeper, partition leaders and coordinators are predicted, but not the controller.
 package predict
