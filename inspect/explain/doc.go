@@ -73,6 +73,12 @@
 //   - franz-go leaves a missing topic out of a classic subscription, so it cannot be reported as
 //     [MissingTopic].
 //   - A share group has no commit history, so its stalls are only [Possible].
+//   - If the offsets log is unreadable and a short run sees no commit, a stopped group looks like one
+//     that commits rarely. For the first six minutes, its verdict is then [Unexplained], and names the
+//     wait. If your consumers commit more than once a minute, set [Limits.StallAfter] to a minute
+//     (--stall-after 1m).
+//   - A local clock that is visibly more than 5 s off is corrected for, with the warning CLOCK_SKEW.
+//     Clocks cannot be compared while nothing is committed or produced.
 //   - Compaction removes old generations from the offsets log.
 //   - To match polls and member logs with rebalances, all clocks should agree within about two
 //     seconds.
