@@ -13,7 +13,7 @@
 //	placement.go  runs on the leader: promotes copies, and places standbys
 //	messages.go   the formats of JoinData and Plan.Data
 //
-// counter.go and journal.go stand in for your state and your database. 
+// counter.go and journal.go stand in for your state and your database.
 //
 // Members report their copies in JoinData. The leader's OnPlan gives a lost member's partitions to their copies, and
 // names new standbys in Plan.Data. Warm moves then restore the balance. Start still fences and catches up, so state
