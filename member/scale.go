@@ -24,6 +24,10 @@ type Scale struct {
 	// If [Config.Concurrency] is set but no member reaches that limit, Needed does not rise. It can
 	// fall, but only to a size at which members need no more concurrent calls than they have already
 	// sustained.
+	//
+	// Needed stops growing once every partition can have a handler call running: with 32 partitions
+	// and a Concurrency of 8, at 4 members. This limit does not apply with [ByKey], which runs several
+	// calls per partition, or if members have detected a tighter bottleneck, such as a connection pool.
 	Needed int
 
 	// Work is the number of average members that the load would keep fully busy. It includes the work
@@ -78,6 +82,9 @@ func (l ScaleLimit) String() string {
 // has an estimate after its first update. It continues from its predecessor's Needed and
 // [ScaleLimitDownstream], which it finds in the metadata of the group's commits. It measures again
 // if its predecessor committed nothing for 15 minutes, or had a clock that is that far behind.
+//
+// With the manifests of docs/library/autoscaling.md, pods are removed about 9 minutes after the load
+// falls. That is the sum of the estimate's 2 minutes, the query's 2 minutes and the HPA's 5 minutes.
 func (m *Member) Scale() (Scale, bool) {
 	if !m.Leading() {
 		return Scale{}, false

@@ -42,4 +42,24 @@
 //
 // The package does no I/O, reads no clock and starts no goroutine. A Policy is safe for
 // concurrent use, and does not hold its lock while an assignor runs.
+//
+// # Thresholds
+//
+// A member is at risk above 100% utilization with a backlog, or above 80% and well above the
+// group's mean. It also counts as overloaded if it is always busy while its lag grows for 90 s.
+// A backlog is large if it takes at least a minute. Long-term averages span 15 minutes, and the
+// wait between rebalances starts at 10 s. If every member is overloaded, nothing moves. A
+// member whose partitions mostly fail, or are blocked or paused, gets no further partitions,
+// unless the other members have reached their MaxPartitions or MaxWeight.
+//
+// # Load reports
+//
+// Members report demand and capacity with their commits, which the leader reads every 5 s. With
+// 1,000 members and 100,000 partitions, that check runs only every 50 s, and takes ten
+// OffsetFetch requests and one ListOffsets request per broker.
+//
+// The owner also reports whether a partition is blocked or paused, so a slow partition is not
+// mistaken for a stuck one. If an owner does not report this, the leader treats its partition
+// as blocked once it has had lag and no commit for 30 s, or for three commit intervals if that
+// is longer.
 package autobalance

@@ -24,4 +24,10 @@
 // replaced, and makes kgo repeat an overdue group request on a new connection.
 //
 // All methods are safe for concurrent use. The goroutines end when the client is closed.
+//
+// # Connections of a member
+//
+// For about a minute after it starts or rebalances, a member can hold five connections to one broker, where kgo
+// holds four. It briefly opens one more before it cancels a waiting fetch by reconnecting, to check that the
+// broker accepts it. While the second connection for heartbeats is being opened, other requests wait for it.
 package channel

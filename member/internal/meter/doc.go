@@ -12,6 +12,8 @@
 //
 // A call is timed until it defers its work. If that goes to a [Sink], the cost is that of
 // the sink's writes, unless the calls occupy more of the member. Other deferred work has no cost.
+// The time that records wait for MaxWait, or for room in the sink, does not count. The write times of
+// several sinks are added up, even if they write in parallel.
 //
 // A partition that another member has measured keeps that cost while caches are cold: for
 // 75 s, and longer if its cost is still higher. The extra work of that time is the price

@@ -26,6 +26,7 @@ import (
 //
 // kgo triggers a rebalance when a topic outgrows its cached count. It keeps that count if the topic is deleted,
 // and caches none for another member's missing topic. The leader therefore watches such topics itself.
+// When kgo's cache catches up, it triggers one more rebalance. The counts are unchanged, so no further one follows.
 
 const (
 	// maxCountsWait bounds how long a Metadata request delays a rebalance.

@@ -16,4 +16,17 @@
 // kgo's group goroutine drives a Rebalance. Once planned it is immutable, and any
 // goroutine may read it. The planner sends Metadata requests, but never joins, syncs or
 // triggers a rebalance.
+//
+// # Postponed moves
+//
+// LimitMoves and MaxMoves count the remaining moves in Plan.Postponed. The leader triggers
+// the next rebalance ReplanInterval after the previous moves and their warm-ups have ended.
+// It stops when a plan moves nothing, or when three plans in a row bring the group no
+// closer, in postponed moves or in weighted balance. If AutoBalance or ReplanOnLoad started
+// the moves, that policy decides whether more follow.
+//
+// An assignor whose plan depends on the owners, such as Balanced with weights, can keep
+// changing the destination of a half-moved partition number. After ten plans without
+// progress, the leader stops and logs a warning. Its Health reports the split until a later
+// plan ends it.
 package planner
