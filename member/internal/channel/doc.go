@@ -29,5 +29,7 @@
 //
 // For about a minute after it starts or rebalances, a member can hold five connections to one broker, where kgo
 // holds four. It briefly opens one more before it cancels a waiting fetch by reconnecting, to check that the
-// broker accepts it. While the second connection for heartbeats is being opened, other requests wait for it.
+// broker accepts it.
+//
+// When a slow heartbeat causes a second connection, the requests behind it wait for that connection.
 package channel
