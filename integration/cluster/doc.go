@@ -55,7 +55,8 @@
 // the same program, and exits at most 45 s after the first.
 //
 // The package turns off testcontainers' own reaper, Ryuk, for the whole process, unless
-// TESTCONTAINERS_RYUK_DISABLED is set.
+// TESTCONTAINERS_RYUK_DISABLED is set. It turns off testcontainers' logging too. If the same test binary
+// starts other containers, remove them with testcontainers.CleanupContainer, or set that variable to false.
 //
 // If the reaper is killed too, the next run cleans up. Labels identify the owning process by PID,
 // start time, boot and machine, so the resources of a live process are never removed.
