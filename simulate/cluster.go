@@ -12,8 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/groupkit/groupkit/member"
 )
 
 // A Cluster is a kfake cluster whose groups are coordinated by Kafka's own code in a JVM. It exists in the
@@ -36,16 +34,11 @@ type Cluster struct {
 	config       map[string]string // broker config
 	groupConfigs map[string]map[string]string
 	topics       map[[16]byte]string
-	versions     map[int16][]byte               // kfake's ApiVersions responses, by request version
-	fences       map[string]member.FencingToken // the latest fencing token of each group
-	onlyClassic  bool                           // all groups are classic consumer groups, so fencing tokens are generations
+	versions     map[int16][]byte // kfake's ApiVersions responses, by request version
 
 	// staysClassic keeps the announcements that members imply. All of them have Lead, for the checks of terms, so
 	// otherwise they announce only with HooksConfig.Announce, and a KIP-848 member can convert their group.
 	staysClassic bool
-
-	// tokensPerHost is for elections with wrong clocks, whose tokens fall if no member knows the last term.
-	tokensPerHost bool
 
 	scrambles bool                 // see Scramble
 	converted []time.Time          // see conversions
@@ -54,6 +47,7 @@ type Cluster struct {
 	produced atomic.Int64 // number of records written by Produce
 
 	terms    exclusive     // checks that terms do not overlap
+	tokens   *termTokens   // checks that their fencing tokens increase
 	handling exclusive     // checks that handlers of a partition do not overlap
 	calls    *callLedger   // checks the handler calls that members report
 	owners   *ownerLedger  // checks the handlers of RunPartitions
@@ -81,9 +75,10 @@ func keyOf(request []byte) kmsg.Key { return kmsg.Key(binary.BigEndian.Uint16(re
 
 func newCluster(t *T, jvm *jvm, setup Setup) *Cluster {
 	c := &Cluster{
-		t: t, jvm: jvm, config: setup.Config, groupConfigs: map[string]map[string]string{}, closed: make(chan struct{}), waiting: map[int32]chan []byte{}, fences: map[string]member.FencingToken{}, topics: map[[16]byte]string{}, versions: map[int16][]byte{},
+		t: t, jvm: jvm, config: setup.Config, groupConfigs: map[string]map[string]string{}, closed: make(chan struct{}), waiting: map[int32]chan []byte{}, topics: map[[16]byte]string{}, versions: map[int16][]byte{},
 		frozen: map[int32]*frozenBroker{}, joined: map[string]time.Time{},
 		terms: exclusive{t: t, what: "leading"}, handling: exclusive{t: t, what: "handling"}, calls: newCallLedger(t), owners: newOwnerLedger(t),
+		tokens: newTermTokens(t),
 	}
 	ports := make([]int, setup.Brokers)
 	for i := range ports {
@@ -203,23 +198,6 @@ func (c *Cluster) allHosts() []*Host {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Clone(c.hosts)
-}
-
-// checkFence checks that a new term has a higher fencing token than all earlier terms.
-func (c *Cluster) checkFence(host string, fence member.FencingToken) {
-	scope := fence.Group
-	if c.tokensPerHost {
-		scope += " on " + host
-	}
-	c.mu.Lock()
-	newest := c.fences[scope]
-	if fence.Compare(newest) > 0 {
-		c.fences[scope] = fence
-	}
-	c.mu.Unlock()
-	if fence.Compare(newest) <= 0 && fence != newest { // Lead is called again if it returns
-		c.t.Errorf("a new term has the fencing token %s, want one above %s", fence, newest)
-	}
 }
 
 // isCoordinated reports whether a request is for the coordinators in the JVM.

@@ -98,7 +98,6 @@
 //   - Run returns only when its process is stopped, and then without an error;
 //   - no state transition is dropped: outside a term, the state follows from the last event of a rebalance or loss;
 //   - terms never overlap, and each has a higher fencing token than all earlier terms;
-//   - in a consumer group without KIP-848 members, a term's token is its generation;
 //   - no partition is handled by two members; an Ack or a sink's write counts until its context is canceled;
 //   - a deferred record counts as handled only once its Ack or write has succeeded;
 //   - a sink writes each partition, or each key, in order, and a forgotten Ack shows in Health.Err;
@@ -126,7 +125,10 @@
 // member.StaleToken, as the manual says, and the retry must get a higher token.
 //
 // With "delete" in FAULTS all members are stopped occasionally, the group is deleted, and its offsets are restored
-// without their metadata. The fencing tokens of leaders then restart; those of partition owners must not.
+// without their metadata. The fencing tokens of leaders and of partition owners must still increase.
+//
+// With wrong clocks, a leader's token may fall only if no commit stores the previous one, and a leader was elected
+// to which no member reported the base of the previous generation. The output counts these tokens as "excused".
 //
 // With "reset" in FAULTS the offsets of groups with Run are reset occasionally while they run. Each
 // record from the new offset on has to be handled again before it is committed. Such runs have no failing records,

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -73,18 +75,39 @@ func TestTheFencingTokenOfATermWithoutACommitIsNotReused(t *testing.T) {
 	})
 }
 
-// Until a group's generation restarts, the fencing token is the generation, whichever member leads.
-func TestFencingTokensAreGenerations(t *testing.T) {
+// consumeWithoutLead leaves a group whose commits store generations as fencing tokens.
+func consumeWithoutLead(t *T, c *Cluster) {
+	m, err := member.New(member.Config{Group: "g", Topics: []string{"t"}, Client: c.Host("earlier").Opts(), HooksConfig: member.HooksConfig{Logger: silent}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	if err := m.RunUntil(ctx, func(context.Context, []*kgo.Record) error { return nil }); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// wantGenerations returns a Config whose Lead counts its terms, and checks that each token is the generation.
+func wantGenerations(t *T, terms *int) member.Config {
+	return member.Config{HooksConfig: member.HooksConfig{Lead: func(ctx context.Context, term member.Term) error {
+		*terms++ // terms do not overlap, so no lock is needed
+		if token := term.FencingToken().Number; token != int64(term.Generation) {
+			t.Errorf("the term of generation %d has the fencing token %d, want the generation", term.Generation, token)
+		}
+		<-ctx.Done()
+		return nil
+	}}}
+}
+
+// In a group whose commits store generations, the fencing token stays the generation, whichever member leads.
+func TestFencingTokensContinueFromStoredGenerations(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
-		c.onlyClassic = true // checks the token of each term
 		c.Produce("t", time.Second)
+		consumeWithoutLead(t, c)
 		var members []*Member
-		terms := 0 // terms do not overlap, so no lock is needed
-		cfg := member.Config{HooksConfig: member.HooksConfig{Lead: func(ctx context.Context, _ member.Term) error {
-			terms++
-			<-ctx.Done()
-			return nil
-		}}}
+		terms := 0
+		cfg := wantGenerations(t, &terms)
 		for i := range 6 {
 			members = append(members, c.Host(fmt.Sprint("m", i)).Join(cfg, nil))
 			time.Sleep(time.Minute)
@@ -104,14 +127,10 @@ func TestFencingTokensAreGenerations(t *testing.T) {
 // client has erased them.
 func TestAnEvictedLeaderDoesNotRaiseTheFencingToken(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
-		c.onlyClassic = true // checks the token of each term
 		c.Produce("t", time.Second)
-		terms := 0 // terms do not overlap, so no lock is needed
-		cfg := member.Config{HooksConfig: member.HooksConfig{Lead: func(ctx context.Context, _ member.Term) error {
-			terms++
-			<-ctx.Done()
-			return nil
-		}}}
+		consumeWithoutLead(t, c)
+		terms := 0
+		cfg := wantGenerations(t, &terms)
 		var armed atomic.Bool
 		late, lateCfg := c.Host("late"), cfg
 		lateCfg.OnEvent = func(e member.Event) {
@@ -144,6 +163,7 @@ func TestAnEvictedLeaderDoesNotRaiseTheFencingToken(t *testing.T) {
 func TestAFencingTokenIsNotReusedWhenTheGenerationReachesIt(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		c.Produce("t", time.Second)
+		consumeWithoutLead(t, c)
 		var token atomic.Int64
 		start := func(name string, cfg member.Config) *Member {
 			defer time.Sleep(time.Minute)

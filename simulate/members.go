@@ -186,10 +186,7 @@ func (h *Host) leads(lead func(context.Context, member.Term) error) func(context
 		}
 		alive, _ := h.whileAlive(ctx) // canceled with the term, which may outlast this call
 		h.c.terms.begin(alive, "group "+term.Group, h.Name)
-		h.c.checkFence(h.Name, term.FencingToken())
-		if token := term.FencingToken().Number; h.c.onlyClassic && token != int64(term.Generation) {
-			h.c.t.Errorf("the term of generation %d has the fencing token %d, want the generation", term.Generation, token)
-		}
+		h.c.tokens.check(h.Name, term.FencingToken())
 		if lead != nil {
 			return lead(ctx, term)
 		}

@@ -247,9 +247,6 @@ func (w *randomRun) deleteGroup() {
 	}
 	w.t.Logf("the group was deleted")
 	w.deleted++
-	w.c.mu.Lock()
-	delete(w.c.fences, "g") // as member.FencingToken documents for leaders
-	w.c.mu.Unlock()
 	for _, p := range stopped {
 		w.start(p.processConfig)
 	}

@@ -92,6 +92,9 @@ func (w *randomRun) fetchOffsets() kadm.OffsetResponses {
 // observe records a coordinator's response.
 func (w *randomRun) observe(e exchange) {
 	w.health.observe(e)
+	if w.clocks && w.kind != "Elect" {
+		w.c.tokens.observe(e)
+	}
 	if w.mixed {
 		w.conversions.observe(e)
 		w.conversions.observeRead(e)

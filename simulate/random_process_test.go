@@ -305,15 +305,3 @@ func (w *randomRun) hook(p *runProcess) {
 		})
 	}
 }
-
-// keepGroup commits an offset for clients that consume nothing. Kafka deletes a group that has neither offsets nor
-// members, and its fencing tokens then restart; see [member.FencingToken].
-func (w *randomRun) keepGroup() {
-	client := w.c.Host("administrator").Client(kgo.MaxVersions(kversion.V4_0_0())) // responses have topic names
-	defer client.Close()
-	var offsets kadm.Offsets
-	offsets.AddOffset("t", 0, 0, -1)
-	if err := kadm.NewClient(client).CommitAllOffsets(w.t.Context(), "g", offsets); err != nil {
-		w.t.Fatalf("cannot commit an offset: %v", err)
-	}
-}

@@ -150,9 +150,8 @@ func TestRandomizedRun(t *testing.T) {
 	}()
 	simulate(t, setup, func(t *T, c *Cluster) {
 		from := realTime()
-		c.onlyClassic = !selected.mixed && load.kind != "Elect"
 		c.staysClassic = !selected.mixed
-		c.tokensPerHost = selected.clocks && load.kind == "Elect"
+		c.tokens.perHost = selected.clocks && load.kind == "Elect"
 		w = &randomRun{
 			pace: pace, t: t, c: c, workload: load, selection: selected, health: newLeaderHealth(c, pace),
 			random: rand.New(rand.NewPCG(*seed, 0)), styles: rand.New(rand.NewPCG(*seed, 2)), reactions: rand.New(rand.NewPCG(*seed, 11)),
@@ -210,7 +209,7 @@ func (w *randomRun) report(took time.Duration) {
 		parts = append(parts, fmt.Sprintf("%d topic changes", w.resubscribed))
 	}
 	if w.clocks {
-		parts = append(parts, "wrong clocks")
+		parts = append(parts, fmt.Sprintf("wrong clocks excused %d leaders' tokens", w.c.tokens.excused))
 	}
 	if w.deleted > 0 {
 		parts = append(parts, fmt.Sprintf("%d deletions of the group", w.deleted))
@@ -227,9 +226,6 @@ func (w *randomRun) report(took time.Duration) {
 func (w *randomRun) execute() {
 	if w.kind == "Run" {
 		w.prepareConsumers()
-	}
-	if w.kind == "Hooks" {
-		w.keepGroup()
 	}
 	if w.plain {
 		w.c.SetPartitions(plainTopic, 1)

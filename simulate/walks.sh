@@ -63,6 +63,7 @@ awk -v seconds=$(($(date +%s) - began)) '
     consuming += /: Run/; retried += number("retried"); dead_lettered += number("dead-lettered"); forwarded += number("results")
     pauses += number("pauses"); seeks += number("seeks")
     opened += number("handlers opened"); started += number("started"); lost += number("lost"); tokens += number("tokens")
+    clocked += number("leaders. tokens")
     warm += number("warm moves"); plain += number("plans of a Balancer")
   }
   END {
@@ -73,6 +74,7 @@ awk -v seconds=$(($(date +%s) - began)) '
       consuming, retried, dead_lettered, forwarded, pauses, seeks
     printf "partition handlers: %d opened, %d started, %d lost; %d warm moves, %d plans of a Balancer\n", opened, started, lost, warm, plain
     printf "overlap allowance: %d conversions to KIP-848 excused %d overlaps, %d rewinds and %d tokens\n", conversions, overlaps, rewinds, tokens
+    printf "clock allowance: %d tokens of leaders fell after a token that was neither stored nor announced\n", clocked
     printf "lease allowance: %d terms of a healthy leader ended because other processes exhausted a join phase\n", expired
     if (dead) printf "dead members that Kafka kept, and that were removed as docs/concepts/rebalance-protocols.md says: %d\n", dead
   }' "$results"

@@ -18,6 +18,7 @@ const maxJoinData = 8 << 10
 func (g *Group) joinNote() (note memberbytes.JoinNote) {
 	g.mu.Lock()
 	note.LoadRebalances = g.trigger.countJoin()
+	note.TokenBase = g.terms.known
 	g.mu.Unlock()
 	if owner := g.cfg.Owner; owner != nil && owner.WarmUps != nil {
 		note.Warms = true

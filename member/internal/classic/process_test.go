@@ -123,6 +123,7 @@ func (p *process) addOwner() *Owner {
 		Evicted:    p.evictions.Add,
 		Rejected:   func(error) {},
 		Assigned:   func([]byte, []assign.TopicPartitions, memberbytes.AssignmentNote) {},
+		RaiseToken: func(int64) {},
 		StoreToken: func(*leadership.Term, func() (int32, []assign.TopicPartitions), func()) func() { return nil },
 	}
 	return p.config.Owner

@@ -17,15 +17,24 @@ import (
 	"github.com/groupkit/groupkit/member/internal/lease"
 )
 
-// wantTerms checks how many terms have begun, and the token of the last.
-func (p *process) wantTerms(count int, token int64) {
+// wantTerms checks how many terms have begun, and the generation of the last.
+func (p *process) wantTerms(count int, generation int32) {
 	p.t.Helper()
 	led := p.led.All()
 	if len(led) != count {
 		p.t.Fatalf("got %d terms, want %d", len(led), count)
 	}
-	if got := capture.Last(led).Token(); got != token {
-		p.t.Errorf("got the token %d, want %d", got, token)
+	if got := capture.Last(led).Info().Generation; got != generation {
+		p.t.Errorf("got the generation %d, want %d", got, generation)
+	}
+}
+
+// wantToken checks that one term has begun, and its token.
+func (p *process) wantToken(want int64) {
+	p.t.Helper()
+	p.wantTerms(1, 1)
+	if got := capture.Last(p.led.All()).Token(); got != want {
+		p.t.Errorf("got the token %d, want %d", got, want)
 	}
 }
 
@@ -49,7 +58,7 @@ func TestTermBeginsBeforeKgoContinues(t *testing.T) {
 }
 
 func TestTermThatWasWonBeforeAttachCountsFromItsSyncGroup(t *testing.T) {
-	for wait, token := range map[time.Duration]int64{sessionLease - time.Second: 1, sessionLease: 2} {
+	for wait, generation := range map[time.Duration]int32{sessionLease - time.Second: 1, sessionLease: 2} {
 		runProcess(t, wait.String(), func(t *testing.T, p *process) {
 			p.config.CheckClient = func(*kgo.Client) error { return errors.New("only the test attaches it") }
 			p.create()
@@ -57,11 +66,11 @@ func TestTermThatWasWonBeforeAttachCountsFromItsSyncGroup(t *testing.T) {
 			pass(wait)
 			p.attach()
 			pass(takeover)
-			p.wantEvents(events.Leading, wait+time.Duration(token-1)*takeover)
-			p.wantTerms(1, token)
+			p.wantEvents(events.Leading, wait+time.Duration(generation-1)*takeover)
+			p.wantTerms(1, generation)
 			p.RequestWritten(kmsg.LeaveGroup, nil)
 			pass(takeover)
-			p.wantTerms(2, token+1)
+			p.wantTerms(2, generation+1)
 		})
 	}
 }
@@ -164,13 +173,13 @@ func TestTokenIsRaisedOnlyIfTheGroupWasReplaced(t *testing.T) {
 		"own commit":              {"m1", "1", 1, 0},
 		"restarted static member": {"restarted", "1", 1, 1},
 		"former member":           {"gone", "1", 2, 1},
-		"future generation":       {"m1", "57", 58, 1},
+		"future generation":       {"m1", "57", 58, 0},
 	} {
 		runProcess(t, name, func(t *testing.T, p *process) {
 			p.storeToken(c.writer, c.stored)
 			p.describe(stableWith(groupkitMember("m1"), groupkitMember("restarted")))
 			p.start()
-			p.wantTerms(1, c.want)
+			p.wantToken(c.want)
 			if got := len(p.Arrivals(kmsg.DescribeGroups)); got != c.describes {
 				t.Errorf("got %d DescribeGroups requests, want %d", got, c.describes)
 			}
@@ -180,13 +189,13 @@ func TestTokenIsRaisedOnlyIfTheGroupWasReplaced(t *testing.T) {
 
 func TestTokenMustBeConfirmedBeforeTheTermBegins(t *testing.T) {
 	for name, obstruct := range map[string]func(*process){
-		"offsets unavailable": func(p *process) { p.Reply(kmsg.OffsetFetch, reply{Err: kerr.UnstableOffsetCommit}) },
+		"offsets unavailable": func(p *process) { p.Reply(kmsg.OffsetFetch, reply{}, reply{Err: kerr.UnstableOffsetCommit}) },
 		"members unavailable": func(p *process) { p.Reply(kmsg.DescribeGroups, reply{Err: kerr.UnknownServerError}) },
 		"member not listed":   func(p *process) { p.describe(stableWith()) },
 		"generation outdated": func(p *process) { p.Reply(kmsg.Heartbeat, reply{Err: kerr.IllegalGeneration}) },
 	} {
 		runProcess(t, name, func(t *testing.T, p *process) {
-			p.storeToken("gone", "57")
+			p.storeToken("gone", "1")
 			p.describe(stableWith(groupkitMember("m1")))
 			obstruct(p)
 			p.start()
@@ -197,32 +206,33 @@ func TestTokenMustBeConfirmedBeforeTheTermBegins(t *testing.T) {
 			p.describe(stableWith(groupkitMember("m1")))
 			pass(heartbeat)
 			p.wantEvents(events.Leading, slow+heartbeat/10)
-			p.wantTerms(1, 58)
+			p.wantToken(2)
 		})
 	}
 }
 
 func TestTokenFailureIsReportedWhileItLasts(t *testing.T) {
 	inProcess(t, func(t *testing.T, p *process) {
-		p.Reply(kmsg.OffsetFetch, reply{Err: kerr.UnstableOffsetCommit, Delay: heartbeat / 2})
+		p.storeToken("m1", "1")
+		p.Reply(kmsg.OffsetFetch, reply{}, reply{Err: kerr.UnstableOffsetCommit, Delay: heartbeat / 2})
 		p.start()
 		pass(2 * time.Minute)
 		wantError(t, p.events.Faults().Err(), "fencing token")
 		p.Reply(kmsg.OffsetFetch, reply{Err: kerr.GroupAuthorizationFailed}) // the token stays the generation
 		pass(heartbeat)
 		wantError(t, p.events.Faults().Err(), "")
-		p.wantTerms(1, 1)
+		p.wantToken(1)
 	})
 }
 
 func TestTokenRequestGetsMoreTimeOnASlowCoordinator(t *testing.T) {
 	inProcess(t, func(t *testing.T, p *process) {
-		p.Reply(kmsg.OffsetFetch, reply{Delay: sessionTimeout/3 + time.Second})
+		p.Reply(kmsg.OffsetFetch, reply{}, reply{Delay: sessionTimeout/3 + time.Second})
 		p.start()
 		pass(2 * sessionTimeout)
 		p.wantFirstTerm()
-		if got := len(p.Arrivals(kmsg.OffsetFetch)); got != 2 {
-			t.Errorf("got %d OffsetFetch requests, want 2", got)
+		if got := len(p.Arrivals(kmsg.OffsetFetch)); got != 3 {
+			t.Errorf("got %d OffsetFetch requests, want 1 for the base and 2 for the token", got)
 		}
 	})
 }
@@ -255,17 +265,18 @@ func TestTokenIsStoredBeforeTheTermBegins(t *testing.T) {
 
 func TestTokenIsNotRaisedForAMemberOfALaterRebalance(t *testing.T) {
 	inProcess(t, func(t *testing.T, p *process) {
-		p.storeToken("brief", "2")
+		p.storeToken("m1", "1")
 		p.describe(stableWith(groupkitMember("m1")))
-		p.Reply(kmsg.OffsetFetch, reply{Err: kerr.UnstableOffsetCommit})
+		p.Reply(kmsg.OffsetFetch, reply{}, reply{Err: kerr.UnstableOffsetCommit})
 		p.start()
 		pass(heartbeat)
 		scripted.Edit(p.Coordinator, func(_ *kmsg.JoinGroupRequest, resp *kmsg.JoinGroupResponse) {
 			resp.Members = append(resp.Members, joinedMember{MemberID: "brief", ProtocolMetadata: otherClient("").ProtocolMetadata})
 		})
 		p.rejoin()
+		p.storeToken("brief", "2")
 		p.Reply(kmsg.OffsetFetch)
 		pass(heartbeat)
-		p.wantTerms(1, 1)
+		p.wantToken(1)
 	})
 }

@@ -31,8 +31,23 @@ func TestTheNextTokenExceedsAllStoredOnes(t *testing.T) {
 		for _, metadata := range c.metadata {
 			commits = append(commits, request.Commit{Metadata: memberbytes.OffsetMetadata(metadata)})
 		}
-		if got := nextToken(c.began, c.current, func(id string) bool { return id == "a" || id == "b" }, commits); got != c.want {
+		if got := nextToken(0, c.began, c.current, func(id string) bool { return id == "a" || id == "b" }, commits); got != c.want {
 			t.Errorf("%s: got %d, want %d", name, got, c.want)
+		}
+	}
+}
+
+func TestTokenCountsFromItsBase(t *testing.T) {
+	const base, began, current = 1000, 5, 7
+	for metadata, want := range map[memberbytes.OffsetMetadata]int64{
+		"gone groupkit.fence=1004": 1005, // an earlier generation
+		"a groupkit.fence=1007":    1005, // a follower has stored the announced base
+		"gone groupkit.fence=1005": 1010,
+		"a groupkit.fence=1008":    1013,
+	} {
+		commits := []request.Commit{{Metadata: metadata}}
+		if got := nextToken(base, began, current, func(id string) bool { return id == "a" }, commits); got != want {
+			t.Errorf("%s: got %d, want %d", metadata, got, want)
 		}
 	}
 }

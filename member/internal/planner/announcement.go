@@ -29,7 +29,7 @@ func (r *Rebalance) announcement(members int) groupmeta.Announcement {
 	if r.in.Announce == nil || !r.in.Announce() {
 		return groupmeta.Announcement{}
 	}
-	a := groupmeta.Announcement{Leader: r.info.LeaderID, Reason: r.Reason()}
+	a := groupmeta.Announcement{Leader: r.info.LeaderID, Reason: r.Reason(), TokenBase: r.tokenBase}
 	if members*min(len(a.Reason), groupmeta.MaxAnnouncedReason) > maxReasonBytes {
 		a.Reason = ""
 	}

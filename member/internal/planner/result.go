@@ -11,11 +11,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 )
 
 // Trigger returns the Reasons and Recompute of the rebalance's input.
 func (r *Rebalance) Trigger() (reasons []string, recompute bool) { return r.in.Reasons, r.in.Recompute }
+
+// TokenBase returns the result of Input.TokenBase.
+func (r *Rebalance) TokenBase() memberbytes.TokenBase { return r.tokenBase }
 
 // IsForLoad returns Input.ForLoad.
 func (r *Rebalance) IsForLoad() bool { return r.in.ForLoad }

@@ -1,0 +1,119 @@
+package simulate
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/groupkit/groupkit/internal/testutil/capture"
+	"github.com/groupkit/groupkit/member"
+)
+
+// recordBases returns a HooksConfig that announces, and whose Lead records its token less its generation.
+func recordBases(bases *capture.Events[int64]) member.HooksConfig {
+	return member.HooksConfig{Announce: true, Lead: func(ctx context.Context, term member.Term) error {
+		bases.Add(term.FencingToken().Number - int64(term.Generation))
+		<-ctx.Done()
+		return nil
+	}}
+}
+
+func TestTokenBaseRisesWhenTheGroupIsDeleted(t *testing.T) {
+	for kind, lead := range map[string]func(*T, *Host, member.HooksConfig){
+		"Member": func(t *T, h *Host, cfg member.HooksConfig) {
+			m := h.Join(member.Config{HooksConfig: cfg}, nil)
+			time.Sleep(time.Minute)
+			shut(t, m)
+		},
+		"Hooks": func(_ *T, h *Host, cfg member.HooksConfig) {
+			k := h.Hook(cfg)
+			time.Sleep(time.Minute)
+			k.Hooks.Close()
+			k.Client.Close()
+		},
+	} {
+		t.Run(kind, func(t *testing.T) {
+			simulate(t, Setup{}, func(t *T, c *Cluster) {
+				var bases capture.Events[int64]
+				for i := range 3 {
+					lead(t, c.Host(fmt.Sprint("m", i)), recordBases(&bases))
+				}
+				admin := kadm.NewClient(c.Host("administrator").Client())
+				defer admin.Close()
+				if _, err := admin.DeleteGroup(t.Context(), "g"); err != nil {
+					t.Fatal(err)
+				}
+				lead(t, c.Host("last"), recordBases(&bases))
+				if got := len(bases.All()); got != 4 { // Cluster.tokens has checked their order
+					t.Errorf("got %d terms, want 4", got)
+				}
+			})
+		})
+	}
+}
+
+// Hooks store no token, so only announcements keep their tokens independent of clocks.
+func TestTokenBaseReachesALeaderThatHasJustJoined(t *testing.T) {
+	simulate(t, Setup{}, func(t *T, c *Cluster) {
+		var bases capture.Events[int64]
+		var members []*Hooked
+		for i := range 12 {
+			members = append(members, c.Host(fmt.Sprint("m", i)).Hook(recordBases(&bases)))
+			if i >= 2 { // in the same rebalance, so that the new member can be elected
+				leader := slices.IndexFunc(members, (*Hooked).Leading)
+				members[leader].Hooks.Close()
+				members[leader].Client.Close()
+				members = slices.Delete(members, leader, leader+1)
+			}
+			time.Sleep(time.Minute)
+		}
+		if all := bases.All(); len(all) != 11 || slices.Min(all) != slices.Max(all) {
+			t.Errorf("got the bases %v, want 11 equal ones", all)
+		}
+	})
+}
+
+// A member is cut off while its group restarts with a new base, and then is the only one left.
+func TestTokenBaseOfAMemberThatMissedATermIsNotReused(t *testing.T) {
+	simulate(t, Setup{}, func(t *T, c *Cluster) {
+		var bases capture.Events[int64]
+		absent := c.Host("absent")
+		absent.Hook(recordBases(&bases))
+		time.Sleep(time.Minute)
+		absent.Cut(4 * time.Minute)
+		time.Sleep(2 * time.Minute)
+		other := c.Host("other").Hook(recordBases(&bases))
+		time.Sleep(time.Minute)
+		other.Hooks.Close()
+		other.Client.Close()
+		time.Sleep(3 * time.Minute)
+		if got := len(bases.All()); got != 3 { // Cluster.tokens has checked their order
+			t.Errorf("got %d terms, want 3", got)
+		}
+	})
+}
+
+// The first leader has no partitions, so it cannot store the base that it took from its clock.
+func TestTokenBaseIsStoredByFollowers(t *testing.T) {
+	simulate(t, Setup{}, func(t *T, c *Cluster) {
+		c.Produce("t", time.Second)
+		var bases capture.Events[int64]
+		leader := c.Host("leader").Hook(recordBases(&bases))
+		time.Sleep(time.Minute)
+		follower := c.Host("follower").Join(member.Config{}, nil)
+		time.Sleep(time.Minute)
+		shut(t, follower)
+		leader.Hooks.Close()
+		leader.Client.Close()
+		time.Sleep(time.Minute)
+		c.Host("restarted").Join(member.Config{HooksConfig: recordBases(&bases)}, nil)
+		time.Sleep(time.Minute)
+		if all := bases.All(); len(all) != 2 || all[1]-all[0] > 10 {
+			t.Errorf("got the bases %v, want the second to be a token of the first", all)
+		}
+	})
+}
