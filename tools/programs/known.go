@@ -23,6 +23,11 @@ var known = []difference{
 		programs: "stateful=true style=(produce|.*each)",
 		largest:  measurements{duplicates: 1200},
 	},
+	{
+		sentence: "The member is unready from its first failure until it finishes a record",
+		programs: "no-stall=true fault=(outage|shard-down|denied-output|quota)",
+		largest:  measurements{unready: 200}, // the longest outage lasts three minutes
+	},
 }
 
 // A difference is an intended change that makes some programs worse off, or fixes programs that the release fails.

@@ -292,7 +292,7 @@ func (p program) traits() []string {
 		trait("batch", p.maxBatch), trait("batch-wait", p.batchWait), trait("tenants", p.tenants), trait("on-cancel", p.onCancel),
 		trait("on-interrupt", p.onInterrupt), trait("marks", p.marks), trait("repeats-interrupted", p.repeatsInterruptedWork()),
 		trait("policy", p.policy), trait("retry-topic", p.retryTopic), trait("attempts", p.attempts), trait("backoff", p.backoff),
-		trait("concurrency", p.concurrency), trait("stall", p.stallTimeout),
+		trait("concurrency", p.concurrency), trait("stall", p.stallTimeout), trait("no-stall", p.stallTimeout == 0),
 		trait("partitions", p.partitions), trait("live", p.live), trait("change", p.change), trait("latency", p.latency), trait("quota", p.quotaInterval),
 	)
 	for _, f := range p.faults {

@@ -30,6 +30,9 @@ type process struct {
 	delayJoins atomic.Bool
 	terms      atomic.Int32 // as the leader
 
+	created        time.Time
+	hasRetryTopics bool
+
 	onHandle atomic.Pointer[func(context.Context)] // called with the handler's context
 
 	mu        sync.Mutex
@@ -37,7 +40,7 @@ type process struct {
 }
 
 // A snapshotRequest is the first request of a round, as it has arrived at the coordinator. A new leader
-// sends the same request for its fencing token.
+// sends the same request for its fencing token, and a member with retry topics once a minute to find former ones.
 type snapshotRequest struct {
 	at       time.Time
 	ownsWork bool // the member has queued records that the job owes
@@ -57,6 +60,7 @@ func (w *world) newProcess(configure func(*member.Config)) *process {
 	if configure != nil {
 		configure(&cfg)
 	}
+	p.created, p.hasRetryTopics = time.Now(), len(cfg.RetryDelays) > 0
 	var err error
 	p.Member, err = member.New(cfg)
 	w.must(err)
@@ -246,6 +250,14 @@ func (p *process) ownsWork() bool {
 	return false
 }
 
+// retryTopicSearches returns how often the member may have searched for former retry topics.
+func (p *process) retryTopicSearches() int {
+	if !p.hasRetryTopics {
+		return 0
+	}
+	return 1 + int(time.Since(p.created).Minutes())
+}
+
 // checkRequests checks the limits on the rounds of requests. whileListing is how many may be needed to list the ends.
 func (p *process) checkRequests(whileListing int) {
 	p.mu.Lock()
@@ -262,7 +274,7 @@ func (p *process) checkRequests(whileListing int) {
 			previous = s.at
 		}
 	}
-	if allowed := int(p.terms.Load()); early > allowed {
+	if allowed := int(p.terms.Load()) + p.retryTopicSearches(); early > allowed {
 		p.w.t.Errorf("got %d rounds of requests within a second of another, want at most %d", early, allowed)
 	}
 	// A round may have been ordered just before each rebalance.
