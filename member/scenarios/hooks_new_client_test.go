@@ -19,13 +19,16 @@ import (
 
 func TestHooksNewClientSetsDefaultsThatOptionsOverride(t *testing.T) {
 	const s = time.Second
+	const readUncommitted, readCommitted = 0, 1
 	for name, c := range map[string]struct {
 		opts                       []kgo.Opt
 		heartbeat, wait, rebalance time.Duration
+		isolation                  int8
 	}{
-		"defaults":     {nil, s / 2, s / 2, 90 * s},
-		"long session": {[]kgo.Opt{kgo.SessionTimeout(120 * s)}, s / 2, s / 2, 165 * s},
-		"overridden":   {[]kgo.Opt{kgo.HeartbeatInterval(2 * s), kgo.FetchMaxWait(s), kgo.RebalanceTimeout(50 * s)}, 2 * s, s, 50 * s},
+		"defaults":     {nil, s / 2, s / 2, 90 * s, readCommitted},
+		"long session": {[]kgo.Opt{kgo.SessionTimeout(120 * s)}, s / 2, s / 2, 165 * s, readCommitted},
+		"overridden":   {[]kgo.Opt{kgo.HeartbeatInterval(2 * s), kgo.FetchMaxWait(s), kgo.RebalanceTimeout(50 * s)}, 2 * s, s, 50 * s, readCommitted},
+		"uncommitted":  {[]kgo.Opt{kgo.FetchIsolationLevel(kgo.ReadUncommitted())}, s / 2, s / 2, 90 * s, readUncommitted},
 	} {
 		t.Run(name, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
@@ -36,9 +39,9 @@ func TestHooksNewClientSetsDefaultsThatOptionsOverride(t *testing.T) {
 					t.Fatal(err)
 				}
 				defer client.Close()
-				got := []any{client.OptValue(kgo.HeartbeatInterval), client.OptValue(kgo.FetchMaxWait), client.OptValue(kgo.RebalanceTimeout)}
-				if want := []any{c.heartbeat, c.wait, c.rebalance}; !slices.Equal(got, want) {
-					t.Errorf("got the heartbeat interval, fetch wait and rebalance timeout %v, want %v", got, want)
+				got := []any{client.OptValue(kgo.HeartbeatInterval), client.OptValue(kgo.FetchMaxWait), client.OptValue(kgo.RebalanceTimeout), client.OptValue(kgo.FetchIsolationLevel)}
+				if want := []any{c.heartbeat, c.wait, c.rebalance, c.isolation}; !slices.Equal(got, want) {
+					t.Errorf("got the heartbeat interval, fetch wait, rebalance timeout and isolation level %v, want %v", got, want)
 				}
 				eventually(t, "the member leads", hooks.Leading)
 				if _, err := hooks.NewClient(consuming(kafka)...); err == nil || !strings.Contains(err.Error(), "separate Hooks") {
