@@ -3,12 +3,14 @@ package simulate
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -88,49 +90,30 @@ func consumeWithoutLead(t *T, c *Cluster) {
 	}
 }
 
-// wantGenerations returns a Config whose Lead counts its terms, and checks that each token is the generation.
-func wantGenerations(t *T, terms *int) member.Config {
-	return member.Config{HooksConfig: member.HooksConfig{Lead: func(ctx context.Context, term member.Term) error {
-		*terms++ // terms do not overlap, so no lock is needed
-		if token := term.FencingToken().Number; token != int64(term.Generation) {
-			t.Errorf("the term of generation %d has the fencing token %d, want the generation", term.Generation, token)
-		}
-		<-ctx.Done()
-		return nil
-	}}}
-}
-
-// In a group whose commits store generations, the fencing token stays the generation, whichever member leads.
-func TestFencingTokensContinueFromStoredGenerations(t *testing.T) {
+// Hooks cannot store a token. In a group whose commits store generations, their token therefore stays the generation.
+func TestFencingTokensOfHooksContinueFromStoredGenerations(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		c.Produce("t", time.Second)
 		consumeWithoutLead(t, c)
-		var members []*Member
-		terms := 0
-		cfg := wantGenerations(t, &terms)
-		for i := range 6 {
-			members = append(members, c.Host(fmt.Sprint("m", i)).Join(cfg, nil))
+		var bases capture.Events[int64]
+		for i := range 3 {
+			k := c.Host(fmt.Sprint("m", i)).Hook(recordBases(&bases))
 			time.Sleep(time.Minute)
-			if i > 1 {
-				shut(t, members[i-2])
-				time.Sleep(time.Minute)
-			}
+			k.Hooks.Close()
+			k.Client.Close()
 		}
-		if terms < 3 {
-			t.Errorf("got %d terms, want at least 3", terms)
+		if got, want := bases.All(), []int64{0, 0, 0}; !slices.Equal(got, want) {
+			t.Errorf("got the bases %v, want %v", got, want)
 		}
 	})
 }
 
-// A leader's SyncGroup response arrives after its eviction, so it reads the commits of a later generation. It
-// must not conclude that generations have restarted. Its tokens would jump ahead, and then fall back once another
-// client has erased them.
-func TestAnEvictedLeaderDoesNotRaiseTheFencingToken(t *testing.T) {
+// A leader's SyncGroup response arrives after its eviction, so it reads the commits of a later generation.
+func TestFencingTokensIncreaseAroundAnEvictedLeader(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		c.Produce("t", time.Second)
-		consumeWithoutLead(t, c)
-		terms := 0
-		cfg := wantGenerations(t, &terms)
+		var bases capture.Events[int64]
+		cfg := member.Config{HooksConfig: recordBases(&bases)}
 		var armed atomic.Bool
 		late, lateCfg := c.Host("late"), cfg
 		lateCfg.OnEvent = func(e member.Event) {
@@ -140,7 +123,7 @@ func TestAnEvictedLeaderDoesNotRaiseTheFencingToken(t *testing.T) {
 		}
 		late.Join(lateCfg, nil)
 		time.Sleep(time.Minute)
-		for i := range 3 { // at a low generation, the group would catch up with the raised token
+		for i := range 3 {
 			visitor := c.Host(fmt.Sprint("visitor", i)).Join(member.Config{}, nil)
 			time.Sleep(10 * time.Second)
 			shut(t, visitor)
@@ -152,49 +135,8 @@ func TestAnEvictedLeaderDoesNotRaiseTheFencingToken(t *testing.T) {
 		shut(t, successor)
 		time.Sleep(time.Minute)
 
-		if terms != 3 {
+		if terms := len(bases.All()); terms != 3 { // Cluster.tokens has checked their order
 			t.Fatalf("got %d terms, want 3", terms)
 		}
-	})
-}
-
-// After generations have restarted, a term begins in the generation that equals its predecessor's token. Only the
-// new leader's own commits still have that token.
-func TestAFencingTokenIsNotReusedWhenTheGenerationReachesIt(t *testing.T) {
-	simulate(t, Setup{}, func(t *T, c *Cluster) {
-		c.Produce("t", time.Second)
-		consumeWithoutLead(t, c)
-		var token atomic.Int64
-		start := func(name string, cfg member.Config) *Member {
-			defer time.Sleep(time.Minute)
-			return c.Host(name).Join(cfg, nil)
-		}
-		old := start("old", member.Config{})
-		for i := range 3 { // rebalances
-			shut(t, start(fmt.Sprint("visitor", i), member.Config{}))
-		}
-		shut(t, old)
-		shut(t, start("kip848", member.Config{GroupProtocol: member.ConsumerProtocol}))
-
-		leader := start("leader", member.Config{HooksConfig: member.HooksConfig{
-			Traits: member.Traits{Draining: true},
-			Lead: func(ctx context.Context, term member.Term) error {
-				token.Store(term.FencingToken().Number)
-				<-ctx.Done()
-				return nil
-			},
-		}})
-		successor := start("successor", member.Config{})
-		generation := func() int64 { return int64(lastOf(successor, member.EventAssigned).Generation) }
-		for range token.Load() - 1 - generation() {
-			leader.Replan("to advance the generation")
-			time.Sleep(time.Minute)
-		}
-		shut(t, leader)
-		time.Sleep(time.Minute)
-		if generation() != token.Load() {
-			t.Fatalf("the successor leads in generation %d, want %d", generation(), token.Load())
-		}
-		c.terms.wantTakeover("leader", "successor", t.began)
 	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/member"
 )
@@ -110,10 +111,79 @@ func TestTokenBaseIsStoredByFollowers(t *testing.T) {
 		leader.Hooks.Close()
 		leader.Client.Close()
 		time.Sleep(time.Minute)
-		c.Host("restarted").Join(member.Config{HooksConfig: recordBases(&bases)}, nil)
+		c.Host("restarted").Hook(recordBases(&bases))
 		time.Sleep(time.Minute)
 		if all := bases.All(); len(all) != 2 || all[1]-all[0] > 10 {
 			t.Errorf("got the bases %v, want the second to be a token of the first", all)
 		}
 	})
+}
+
+// The first leader has no partition. Its followers store the base only if it is announced to them.
+func TestTokenBaseOfALeaderWithoutPartitions(t *testing.T) {
+	for name, configure := range map[string]func(*member.Config){
+		"announced":   func(*member.Config) {},
+		"unannounced": func(cfg *member.Config) { cfg.Announce = false },
+		"sticky":      func(cfg *member.Config) { cfg.Protocols = []member.Protocol{{Assignor: assign.Sticky()}} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, Setup{Topics: map[string]int32{"t": 1}}, func(t *T, c *Cluster) {
+				c.Produce("t", time.Second)
+				var bases capture.Events[int64]
+				cfg := member.Config{HooksConfig: recordBases(&bases)}
+				configure(&cfg)
+				var members []*Member
+				for _, name := range []string{"z", "y", "x", "w", "a"} {
+					members = append(members, c.Host(name).Join(cfg, nil))
+					time.Sleep(200 * time.Millisecond)
+				}
+				time.Sleep(time.Minute)
+				if first := members[0]; !first.Leading() || first.Health().Owned > 0 {
+					t.Fatalf("got the first member %s and %s, want a leader without partitions", first.State(), first.Health())
+				}
+				for len(members) > 0 {
+					leader := slices.IndexFunc(members, (*Member).Leading)
+					shut(t, members[leader])
+					members = slices.Delete(members, leader, leader+1)
+					time.Sleep(time.Minute)
+				}
+			})
+		})
+	}
+}
+
+// The group's commits store a token, but not the latest. Cluster.tokens checks that the next one is higher anyway.
+func TestTokenBaseExceedsAnOutdatedStoredToken(t *testing.T) {
+	lead := func(t *T, c *Cluster, host, topic string) {
+		m := c.Host(host).Join(member.Config{Topics: []string{topic}}, nil)
+		time.Sleep(time.Minute)
+		shut(t, m)
+	}
+	for name, forget := range map[string]func(*T, *Cluster, *kadm.Client) error{
+		"a member without Lead has recreated the group": func(t *T, c *Cluster, admin *kadm.Client) error {
+			_, err := admin.DeleteGroup(t.Context(), "g")
+			consumeWithoutLead(t, c)
+			return err
+		},
+		"only a former topic has offsets": func(t *T, _ *Cluster, admin *kadm.Client) error {
+			_, err := admin.DeleteOffsets(t.Context(), "g", kadm.TopicsSet{"t": {0: {}}})
+			return err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, Setup{Topics: map[string]int32{"t": 1, "u": 1}}, func(t *T, c *Cluster) {
+				c.Produce("t", time.Second)
+				c.Produce("u", time.Second)
+				for i, topic := range []string{"u", "t", "t", "t", "t"} {
+					lead(t, c, fmt.Sprint("m", i), topic)
+				}
+				admin := kadm.NewClient(c.Host("administrator").Client())
+				defer admin.Close()
+				if err := forget(t, c, admin); err != nil {
+					t.Fatal(err)
+				}
+				lead(t, c, "last", "t")
+			})
+		})
+	}
 }

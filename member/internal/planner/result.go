@@ -18,6 +18,9 @@ import (
 // Trigger returns the Reasons and Recompute of the rebalance's input.
 func (r *Rebalance) Trigger() (reasons []string, recompute bool) { return r.in.Reasons, r.in.Recompute }
 
+// ReportedBases returns the token bases in the members' subscriptions.
+func (r *Rebalance) ReportedBases() []memberbytes.TokenBase { return slices.Clip(r.reportedBases) }
+
 // TokenBase returns the result of Input.TokenBase.
 func (r *Rebalance) TokenBase() memberbytes.TokenBase { return r.tokenBase }
 

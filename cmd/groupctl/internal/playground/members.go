@@ -219,8 +219,13 @@ func (p *participant) close() {
 
 // setLeaderLocked records and reports a group's new leader.
 func (e *Engine) setLeaderLocked(g *consumerGroup, leader string) {
-	text := fmt.Sprintf("%s is the leader of %s, because it joined first.", leader, g.name)
-	if g.leader != "" && g.leader != leader {
+	var text string
+	switch g.leader {
+	case "":
+		text = fmt.Sprintf("%s is the leader of %s, because it joined first.", leader, g.name)
+	case leader:
+		text = fmt.Sprintf("%s is the leader of %s again.", leader, g.name)
+	default:
 		text = fmt.Sprintf("%s replaces %s as the leader of %s, because the coordinator picks one of the remaining members.", leader, g.leader, g.name)
 	}
 	g.leader = leader
