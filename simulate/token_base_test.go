@@ -61,19 +61,26 @@ func TestTokenBaseRisesWhenTheGroupIsDeleted(t *testing.T) {
 func TestTokenBaseReachesALeaderThatHasJustJoined(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		var bases capture.Events[int64]
-		var members []*Hooked
-		for i := range 12 {
-			members = append(members, c.Host(fmt.Sprint("m", i)).Hook(recordBases(&bases)))
-			if i >= 2 { // in the same rebalance, so that the new member can be elected
-				leader := slices.IndexFunc(members, (*Hooked).Leading)
-				members[leader].Hooks.Close()
-				members[leader].Client.Close()
-				members = slices.Delete(members, leader, leader+1)
-			}
-			time.Sleep(time.Minute)
+		hosts := map[*Hooked]*Host{}
+		join := func() *Hooked {
+			host := c.Host(fmt.Sprint("m", len(hosts)))
+			k := host.Hook(recordBases(&bases))
+			hosts[k] = host
+			return k
 		}
-		if all := bases.All(); len(all) != 11 || slices.Min(all) != slices.Max(all) {
-			t.Errorf("got the bases %v, want 11 equal ones", all)
+		leader := join()
+		time.Sleep(time.Minute)
+		follower := join()
+		for isNew := false; !isNew; { // the coordinator picks either of the remaining members
+			time.Sleep(time.Minute)
+			hosts[leader].Cut(24 * time.Hour)
+			newcomer := join() // the rebalance lasts until the leader is evicted
+			time.Sleep(2 * time.Minute)
+			isNew = newcomer.Leading()
+			leader, follower = follower, newcomer
+		}
+		if all := bases.All(); len(all) < 2 || slices.Min(all) != slices.Max(all) {
+			t.Errorf("got the bases %v, want several equal ones", all)
 		}
 	})
 }

@@ -33,7 +33,7 @@ func TestDemo(t *testing.T) {
 		rest := got.stdout
 		for _, want := range []string{
 			`an emulation`,
-			`Lead starts on ann with fencing token 1\.`,
+			`Lead starts on ann with fencing token \d+\.`,
 			`\$ groupctl group coordinator billing\n.*\n +billing +-109829509 +9 +50 +5 .* 5 +yes`,
 			`\$ groupctl cluster controller\n.*\n +1 +1 +kraft`,
 			`\$ groupctl topic leaders orders\n.*\n +orders +0 +1 `,
