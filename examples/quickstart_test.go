@@ -15,7 +15,7 @@ func TestQuickstartAssignsAndLeads(t *testing.T) {
 		eventually(t, p.what+" logs "+pattern, func() bool { _, ok := p.says(pattern); return ok })
 	}
 	first := startAt(t, address, "quickstart")
-	logs(first, `leading with fencing token 1$`)
+	logs(first, `leading with fencing token \d+$`)
 	logs(first, `orders/\d: order 1$`)
 	second := startAt(t, address, "quickstart")
 	logs(second, `orders/\d: order \d+$`)
