@@ -3,6 +3,7 @@ package examples
 import (
 	"os"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -23,7 +24,15 @@ func TestQuickstartAssignsAndLeads(t *testing.T) {
 		t.Errorf("got %q from the second member, want one leader", line)
 	}
 	first.stop()
-	logs(second, `leading with fencing token ([2-9]|\d\d+)$`)
+	logs(second, `leading with fencing token \d+$`)
+	token := func(p *program) int64 {
+		line, _ := p.says("leading with")
+		number, _ := strconv.ParseInt(line[strings.LastIndex(line, " ")+1:], 10, 64)
+		return number
+	}
+	if token(second) <= token(first) {
+		t.Errorf("got the token %d after %d, want a higher one", token(second), token(first))
+	}
 }
 
 func TestReadmeShowsQuickstart(t *testing.T) {
