@@ -1,7 +1,5 @@
 package inspect
 
-import "slices"
-
 // Exceeds reports whether the group's lag is greater than the given number of records, or returns
 // nil if that cannot be determined. The receiver may be nil.
 //
@@ -27,8 +25,11 @@ func (l *GroupLag) Exceeds(records int64) *bool {
 	if l.Records > records {
 		return new(true)
 	}
-	upperBound := l.Records
-	for _, p := range slices.Concat(l.Partitions, l.unlisted) {
+	if l.unlisted.unknown {
+		return nil
+	}
+	upperBound := l.Records + l.unlisted.records
+	for _, p := range l.Partitions {
 		switch {
 		case p.isBeyondEnd():
 			return nil
