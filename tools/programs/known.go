@@ -24,6 +24,11 @@ var known = []difference{
 		largest:  measurements{duplicates: 1200},
 	},
 	{
+		sentence: "Otherwise calls get one record each while errors are frequent, which can be many times slower",
+		programs: "stateful=true style=.*each fault=late-rows",
+		largest:  measurements{wait: 150, calls: 4000},
+	},
+	{
 		sentence: "The member is unready from its first failure until it finishes a record",
 		programs: "no-stall=true fault=(outage|shard-down|denied-output|quota)",
 		largest:  measurements{unready: 200}, // the longest outage lasts three minutes
