@@ -120,9 +120,10 @@ func (l *tally) goroutinesAfter(process int, after int64) (counts []int) {
 	return counts
 }
 
-// heapGrowth returns the median heap size of a process in the second quarter of the run, when it has
+// heapGrowth returns the lowest heap size of a process in the second quarter of the run, when it has
 // warmed up, and in the last quarter. It ignores samples after end, when the process is idle.
-func (l *tally) heapGrowth(process int, end int64) (medians [2]uint64) {
+// A leak raises every sample, but queued records raise only those during a backlog.
+func (l *tally) heapGrowth(process int, end int64) (lowest [2]uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var sizes []uint64
@@ -133,13 +134,12 @@ func (l *tally) heapGrowth(process int, end int64) (medians [2]uint64) {
 	}
 	quarter := len(sizes) / 4
 	if quarter == 0 {
-		return medians
+		return lowest
 	}
 	for i, part := range [][]uint64{sizes[quarter : 2*quarter], sizes[len(sizes)-quarter:]} {
-		slices.Sort(part)
-		medians[i] = part[quarter/2]
+		lowest[i] = slices.Min(part)
 	}
-	return medians
+	return lowest
 }
 
 // Two processes handle one partition at once, and one offset is never handled.
