@@ -199,6 +199,10 @@ func consumerGroupsOfAnOlderKafka(t *testing.T, c *cluster.Cluster, with, withou
 	}
 	harness.Eventually(t, "the group is explained", func() (bool, string) {
 		answer, err := in.Explain(t.Context(), group, inspect.Explaining{})
-		return err == nil && answer.Err() == nil && len(answer.Data.Verdicts) > 0 && answer.Data.Verdicts[0].Cause == explain.Fine && answer.Data.Members != nil && *answer.Data.Members == 2, fmt.Sprintf("%v: %+v", err, answer)
+		d := answer.Data
+		isComplete := err == nil && answer.Err() == nil && d.Members != nil && *d.Members == 2
+		rebalanceIsFine := len(d.Accounts) == 1 && d.Accounts[0].Cause == explain.Fine
+		groupIsNotFine := len(d.Verdicts) > 0 && d.Verdicts[0].Cause != explain.Fine // its members never handle the waiting records
+		return isComplete && rebalanceIsFine && groupIsNotFine, fmt.Sprintf("%v: %+v", err, answer)
 	})
 }
