@@ -94,6 +94,13 @@ func sweepTopic(kafka *membertest.Kafka, topic string, partitions, records int) 
 	kafka.ProduceRecords(all...)
 }
 
+// awaitSweep waits for a fixed time first. The polls of WaitCommitted allocate more than the member, and their number
+// depends on the scheduler.
+func awaitSweep(m *membertest.Member) {
+	time.Sleep(3 * time.Second)
+	m.WaitCommitted()
+}
+
 type sweepHandler struct{}
 
 func (sweepHandler) Start(context.Context, member.FencingToken) (int64, error) {
@@ -105,9 +112,9 @@ func (sweepHandler) Close(context.Context, error) error          { return nil }
 func sweepPartitions(kafka *membertest.Kafka, partitions int) func() {
 	sweepTopic(kafka, "in", partitions, partitions)
 	return func() {
-		kafka.StartPartitions(sweepConfig("in"), func(context.Context, member.Partition) (member.PartitionHandler, error) {
+		awaitSweep(kafka.StartPartitions(sweepConfig("in"), func(context.Context, member.Partition) (member.PartitionHandler, error) {
 			return sweepHandler{}, nil
-		}).WaitCommitted()
+		}))
 	}
 }
 
@@ -117,11 +124,11 @@ func sweepTransact(kafka *membertest.Kafka, partitions int) func() {
 	c := sweepConfig("in")
 	c.Client = []kgo.Opt{kgo.FetchIsolationLevel(kgo.ReadCommitted())}
 	return func() {
-		kafka.StartFunc(c, func(ctx context.Context, m *member.Member) error {
+		awaitSweep(kafka.StartFunc(c, func(ctx context.Context, m *member.Member) error {
 			return transact.Run(ctx, m, func(context.Context, *kgo.Record) ([]*kgo.Record, error) {
 				return []*kgo.Record{{Topic: "out"}}, nil
 			})
-		}).WaitCommitted()
+		}))
 	}
 }
 
