@@ -114,7 +114,7 @@ func restorePriority(s *service) {
 		if hasSteppedDown() {
 			s.t.Fatal("the leader stepped down, want it to outlast a restart of the database")
 		}
-		return strings.Count(preferred.output(s.t), "lead-failed") >= 4
+		return strings.Count(preferred.output(s.t), " ended\n") >= 4 // the log omits repeated failures
 	})
 	s.awaitReport(preferred)
 

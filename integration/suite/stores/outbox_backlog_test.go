@@ -33,7 +33,7 @@ func (o *outbox) insert(rows, bytes int) (last int64) {
 	return last
 }
 
-// leadFailures counts the failed calls of Lead.
+// leadFailures counts the logged failures of Lead. The log omits repeated ones for a minute.
 func (o *outbox) leadFailures(r *relay) int {
 	return strings.Count(r.output(o.t), string(member.EventLeadFailed))
 }
@@ -193,7 +193,8 @@ func outlastRestart(o *outbox) {
 	o.elects = true
 	o.db.exec(`ALTER TABLE fences ADD CONSTRAINT unavailable CHECK (false)`)
 	leader := o.start()
-	await(o.t, "the fourth failure", func() bool { return o.leadFailures(leader) >= 4 })
+	await(o.t, "the first failure", func() bool { return o.leadFailures(leader) > 0 })
+	time.Sleep(7 * time.Second) // the log omits the next three failures
 	o.db.exec(`ALTER TABLE fences DROP CONSTRAINT unavailable`)
 	o.awaitRelaying(leader)
 	if strings.Contains(leader.output(o.t), "steps down") {

@@ -60,32 +60,27 @@ func TestOutboxExample(t *testing.T) {
 	}
 }
 
-// age restarts the only relay until its token is above that of a new group.
-func age(o *outbox) claim {
-	for {
-		current := o.awaitRelaying(o.start())
-		await(o.t, "the group has an offset", func() bool { return harness.CommittedSum(o.t, o.kafka, o.group) > 0 })
-		if current.token >= 5 {
-			return current
-		}
-		terminate(o.t, current.by.child)
-	}
+// startCommitted starts the only relay, and waits until its group has stored the token.
+func startCommitted(o *outbox) claim {
+	current := o.awaitRelaying(o.start())
+	await(o.t, "the group has an offset", func() bool { return harness.CommittedSum(o.t, o.kafka, o.group) > 0 })
+	return current
 }
 
-// wantLowerToken checks that the event would have locked out a job that stores the tokens of its terms.
-func wantLowerToken(t *testing.T, before, after claim) {
+// wantHigherToken checks that the event would not even have locked out a job that only compares tokens.
+func wantHigherToken(t *testing.T, before, after claim) {
 	t.Helper()
-	if after.token >= before.token || after.number <= before.number {
-		t.Errorf("got token %d and claim %d after %d and %d, want a lower token and a higher claim", after.token, after.number, before.token, before.number)
+	if after.token <= before.token || after.number <= before.number {
+		t.Errorf("got token %d and claim %d after %d and %d, want both higher", after.token, after.number, before.token, before.number)
 	}
 }
 
 func whileStopped(event func(*outbox)) func(*outbox) {
 	return func(o *outbox) {
-		before := age(o)
+		before := startCommitted(o)
 		terminate(o.t, before.by.child)
 		event(o)
-		wantLowerToken(o.t, before, o.awaitRelaying(o.start()))
+		wantHigherToken(o.t, before, o.awaitRelaying(o.start()))
 	}
 }
 
@@ -115,20 +110,20 @@ func recreateInput(o *outbox) {
 }
 
 func moveCluster(o *outbox) {
-	before := age(o)
+	before := startCommitted(o)
 	oldCluster := o.kafka
 	o.use(startBroker(o.t))
 	moved := o.start()
 	awaitTurns(o, moved, before.by)
 	terminate(o.t, before.by.child)
-	wantLowerToken(o.t, before, o.awaitRelaying(moved))
+	wantHigherToken(o.t, before, o.awaitRelaying(moved))
 	o.collect(oldCluster)
 }
 
 // rebuildCluster replaces the cluster under a running relay.
 func rebuildCluster(o *outbox) {
 	o.use(startBroker(o.t))
-	before := age(o)
+	before := startCommitted(o)
 	o.drain()
 	o.collect(o.kafka)
 	port := netip.MustParseAddrPort(o.kafka.Seeds()[0]).Port()
@@ -137,7 +132,7 @@ func rebuildCluster(o *outbox) {
 	}
 	o.startWriting()
 	o.use(startBroker(o.t, cluster.WithFirstPort(int(port))))
-	await(o.t, "the relay has a term on the new cluster", func() bool { return o.awaitRelaying(before.by).token < before.token })
+	await(o.t, "the relay has a term on the new cluster", func() bool { return o.awaitRelaying(before.by).token > before.token })
 }
 
 func rollBackCanary(o *outbox) {
@@ -148,7 +143,10 @@ func rollBackCanary(o *outbox) {
 	before := o.awaitRelaying(canary)
 	awaitTurns(o, old, canary)
 	terminate(o.t, canary.child)
-	wantLowerToken(o.t, before, o.awaitRelaying(old))
+	after := o.awaitRelaying(old) // in its earlier term, so a job that only compares tokens would be locked out
+	if after.token >= before.token || after.number <= before.number {
+		o.t.Errorf("got token %d and claim %d after %d and %d, want a lower token and a higher claim", after.token, after.number, before.token, before.number)
+	}
 }
 
 // awaitTurns waits for the leaders of different groups to take the job from each other.
