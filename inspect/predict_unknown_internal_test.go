@@ -53,6 +53,18 @@ func TestPredictionsDoNotGuessEligibleReplicas(t *testing.T) {
 	}
 }
 
+// The controller limits a topic's min.insync.replicas to the replicas of its first partition.
+func TestPredictionsDoNotGuessDifferentlyWithinALargeTopic(t *testing.T) {
+	c := predict.Cluster{ELR: true, Partitions: []predict.Partition{{Topic: "a", Leader: 1, Replicas: []int32{1}, ISR: []int32{1}}}}
+	for i := range int32(variantChunk) {
+		c.Partitions = append(c.Partitions, predict.Partition{Topic: "a", Partition: i + 1, Leader: 1, Replicas: []int32{1, 2}, ISR: []int32{1, 2}})
+	}
+	got := predictWithoutGuesses(t, c, false, predict.Stop(2), predict.Stop(1), predict.Return(2))
+	if change := got.Partitions[variantChunk]; len(change.Alternatives) > 0 {
+		t.Errorf("got %+v, want no alternative, like %+v", change, got.Partitions[1])
+	}
+}
+
 func TestPredictionsDoNotGuessTheMinISR(t *testing.T) {
 	unknown := predict.Partition{Topic: "unknown", Leader: 1, Replicas: []int32{1}, ISR: []int32{1}}
 	known := predict.Partition{Topic: "known", Leader: 1, Replicas: []int32{1, 2}, ISR: []int32{1, 2}, MinISR: 2}
