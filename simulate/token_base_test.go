@@ -105,6 +105,31 @@ func TestTokenBaseOfAMemberThatMissedATermIsNotReused(t *testing.T) {
 	})
 }
 
+// The member's last generation happens to precede the one in which it joins the new group.
+func TestTokenBaseOfADeletedGroupIsNotReused(t *testing.T) {
+	simulate(t, Setup{}, func(t *T, c *Cluster) {
+		var bases capture.Events[int64]
+		absent := c.Host("absent")
+		absent.Hook(recordBases(&bases))
+		time.Sleep(time.Minute)
+		absent.Cut(4 * time.Minute)
+		time.Sleep(2 * time.Minute)
+		admin := kadm.NewClient(c.Host("administrator").Client())
+		defer admin.Close()
+		if _, err := admin.DeleteGroup(t.Context(), "g"); err != nil {
+			t.Fatal(err)
+		}
+		other := c.Host("other")
+		other.Hook(recordBases(&bases))
+		time.Sleep(2*time.Minute - time.Second)
+		other.Cut(24 * time.Hour)
+		time.Sleep(3 * time.Minute)
+		if got := len(bases.All()); got != 3 { // Cluster.tokens has checked their order
+			t.Errorf("got %d terms, want 3", got)
+		}
+	})
+}
+
 // The first leader has no partitions, so it cannot store the base that it took from its clock.
 func TestTokenBaseIsStoredByFollowers(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
