@@ -2,6 +2,7 @@ package browser
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/chromedp/cdproto/input"
@@ -28,6 +29,8 @@ func TestDemoOutsideTheTour(t *testing.T) {
 		{"outage", outageIsExplained},
 		{"return of the leader", leaderReturnsWithoutLoss},
 		{"empty group", emptyGroupHasNoLeader},
+		{"too many groups", restartMakesRoom},
+		{"idle members", idleMembersAreNamed},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			tab := &tab{t: t, ctx: page.ctx}
@@ -37,6 +40,21 @@ func TestDemoOutsideTheTour(t *testing.T) {
 		})
 	}
 }
+
+func TestDemoSaysThatGroupctlHasStopped(t *testing.T) {
+	cluster.Full(t)
+	var page *tab
+	t.Run("groupctl runs", func(running *testing.T) {
+		page = open(t, startDemo(running))
+		page.emulate(viewport{width: 360, reducedMotion: true})
+		page.waitFor("the page", `state`)
+		eval[chromedp.Void](page, `scrollTo(0, document.body.scrollHeight)`)
+	})
+	page.waitForText("#trouble", "groupctl has stopped")
+	page.waitFor("the message in the viewport", troubleIsVisible)
+}
+
+const troubleIsVisible = `(r => r.height > 0 && r.top >= 0 && r.bottom <= innerHeight)($('#trouble').getBoundingClientRect())`
 
 func labelled(label string) string { return fmt.Sprintf(`$('[aria-label="%s"]')`, label) }
 
@@ -51,6 +69,13 @@ func (tab *tab) press(label string) {
 func (tab *tab) waitForText(selector, text string) {
 	tab.t.Helper()
 	tab.waitFor(fmt.Sprintf("%q in %s", text, selector), fmt.Sprintf(`$(%q).innerText.includes(%q)`, selector, text))
+}
+
+// advance waits for the main button to have the label, and clicks it.
+func (tab *tab) advance(label string) {
+	tab.t.Helper()
+	tab.waitFor(label, fmt.Sprintf(`$('#go').textContent == %q`, label))
+	eval[chromedp.Void](tab, `$('#go').click()`)
 }
 
 // wantKilled checks a broker's condition after the engine has applied every earlier action.
@@ -88,7 +113,7 @@ func phoneShowsEffectsAndErrors(tab *tab) {
 	}
 	tab.wantWholeWords()
 	eval[chromedp.Void](tab, `scrollTo(0, document.body.scrollHeight), act({do: 'kill', broker: 9})`)
-	tab.waitFor("an error in the viewport", `(r => r.height > 0 && r.top >= 0 && r.bottom <= innerHeight)($('#trouble').getBoundingClientRect())`)
+	tab.waitFor("an error in the viewport", troubleIsVisible)
 }
 
 // wantWholeWords checks that no word in the table or the list of members is split across lines.
@@ -144,18 +169,20 @@ func outageIsExplained(tab *tab) {
 	tab.waitForText("#brokers thead", "starting")
 	tab.waitForText(".path", "no coordinator")
 	tab.wantWholeWords()
-	tab.waitForText("#go", "Restart everything")
-	eval[chromedp.Void](tab, `$('#go').click()`)
+	tab.advance("Restart everything")
 	tab.waitForText("#events", "the leadership passed from broker 4 to broker 5")
+	if events := eval[string](tab, `$('#events').innerText`); strings.Contains(events, "dial") {
+		tab.t.Errorf("got the events %q, want no raw network error", events)
+	}
 }
 
 func leaderReturnsWithoutLoss(tab *tab) {
 	eval[chromedp.Void](tab, `$('#prefer').click()`)
 	tab.waitFor("the preferred leader", `state.partitions[0].leader == 1`)
 	tab.press("Unclean election")
+	tab.waitFor("the step", `step == 'unclean'`)
 	for _, label := range []string{"Kill broker 2", "Kill broker 1", "Restart broker 2"} {
-		tab.waitFor(label, fmt.Sprintf(`step == 'unclean' && $('#go').textContent == %q`, label))
-		eval[chromedp.Void](tab, `$('#go').click()`)
+		tab.advance(label)
 	}
 	tab.waitForText("#lesson", "still offline")
 	tab.press("Start broker 1")
@@ -168,4 +195,30 @@ func emptyGroupHasNoLeader(tab *tab) {
 		tab.press("Kill " + name)
 	}
 	tab.waitFor("a group without a leader or partitions", `!$('.badge') && !$('.lane')`)
+}
+
+func restartMakesRoom(tab *tab) {
+	for _, group := range []string{"audit", "search"} {
+		tab.press("Second group")
+		tab.advance("Start group " + group)
+		tab.waitForText("#lesson", group+" was assigned every partition")
+	}
+	tab.press("Second group")
+	tab.waitForText("#lesson", "no room")
+	tab.advance("Restart everything")
+	tab.waitForText("#go", "Start group audit")
+	if trouble := eval[string](tab, `$('#trouble').textContent`); trouble != "" {
+		tab.t.Errorf("got the error %q, want none", trouble)
+	}
+}
+
+func idleMembersAreNamed(tab *tab) {
+	tab.press("Idle member")
+	tab.waitFor("the step", `step == 'idle'`)
+	tab.press("Kill ann")
+	for running := 2; running <= 4; running++ {
+		tab.waitForText("#lesson", fmt.Sprintf("%d running members for 4 partitions. Add members", running))
+		tab.advance("Add a member")
+	}
+	tab.waitForText("#lesson", "That leaves fay idle.")
 }
