@@ -19,7 +19,8 @@
 //     broker.session.timeout.ms is 5 s.
 //
 // Each setup runs alone, once the machine is idle; only the two stateful setups run side by side. All clients have
-// the same fetch wait, a 45 s session, a commit every second, and by default 3 s heartbeats.
+// the same fetch wait, a 45 s session, and a commit every second. The default heartbeat interval is 500 ms for
+// groupkit, and 3 s for the others.
 //
 // Single runs vary, and -repeat measures five. In a coordinator failure, it varies most how many members of a peer
 // drop their partitions.
