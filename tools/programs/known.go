@@ -29,7 +29,7 @@ var known = []difference{
 		largest:  measurements{wait: 150, calls: 4000},
 	},
 	{
-		sentence: "The member is unready from its first failure until it finishes a record",
+		sentence: "The member is unready from its first failure until it finishes a record, so a rollout waits",
 		programs: "no-stall=true fault=(outage|shard-down|denied-output|quota)",
 		largest:  measurements{unready: 200}, // the longest outage lasts three minutes
 	},
