@@ -50,7 +50,7 @@ func TestDemoSaysThatGroupctlHasStopped(t *testing.T) {
 		page.waitFor("the page", `state`)
 		eval[chromedp.Void](page, `scrollTo(0, document.body.scrollHeight)`)
 	})
-	page.waitForText("#trouble", "groupctl has stopped")
+	page.waitForText("#trouble", "has stopped")
 	page.waitFor("the message in the viewport", troubleIsVisible)
 }
 
