@@ -29,6 +29,11 @@ var known = []difference{
 		largest:  measurements{wait: 150, calls: 4000},
 	},
 	{
+		sentence: "Otherwise calls get one record each while errors are frequent, which can be many times slower",
+		programs: "stateful=true style=.*each timeout=10s fault=slowdowns", // the errors are timeouts
+		largest:  measurements{wait: 150},
+	},
+	{
 		sentence: "The member is unready from its first failure until it finishes a record, so a rollout waits",
 		programs: "no-stall=true fault=(outage|shard-down|denied-output|quota)",
 		largest:  measurements{unready: 200}, // the longest outage lasts three minutes
