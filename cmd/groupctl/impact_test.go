@@ -68,6 +68,16 @@ func TestImpactFailsForAnUnsafeChange(t *testing.T) {
 	})
 }
 
+func TestImpactSaysThatItsTablesOmitTheOutage(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newCluster(t)
+		serveQuorum(t, fake.Cluster)
+		fake.run(t, "impact", "--brokers-down", "0,1", "--brokers-back", "0,1").
+			wantStdout("UNSAFE: the controller quorum").wantStdout("kept: 3 of 3 up").wantStdout("after the return")
+		fake.run(t, "impact", "--brokers-down", "0,1").wantNotInStdout("after the return")
+	})
+}
+
 func TestImpactDoesNotGuessDeniedConfigs(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t)
