@@ -124,6 +124,19 @@ func TestRestartNeedsZooKeeperOnlyForAKilledBrokerThatUsesIt(t *testing.T) {
 	}
 }
 
+func TestRestartWaitsForTheSessionsOfOtherKilledBrokers(t *testing.T) {
+	c, starts := killedCluster(t, func() {})
+	c.nodes[2].container = "d"
+	dumps := make(chan string, 2)
+	dumps <- "ephemeral nodes dump:\n\t/controller\n\t/brokers/ids/1\n"
+	dumps <- "ephemeral nodes dump:\n"
+	close(dumps)
+	c.zookeeper.plain = serveDumps(t, dumps)
+	if err := c.Restart(t.Context(), 2); err != nil || starts.Load() != 1 || len(dumps) > 0 {
+		t.Errorf("got %v, %d starts and %d unread dumps, want one start after both dumps", err, starts.Load(), len(dumps))
+	}
+}
+
 // killedCluster returns a scripted cluster whose node 1 was killed, and the number of its starts.
 func killedCluster(t *testing.T, onStart func()) (*Cluster, *atomic.Int32) {
 	t.Helper()

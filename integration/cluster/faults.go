@@ -45,10 +45,10 @@ func (c *Cluster) Stop(ctx context.Context, id int32) error {
 
 // Restart starts a killed or stopped node with its data and address, and waits like
 // [Cluster.WaitReady]. Without a quorum it returns as soon as the process runs. With ZooKeeper, it
-// first waits until the session of a killed node has expired.
+// first waits until the sessions of all killed nodes have expired.
 func (c *Cluster) Restart(ctx context.Context, id int32) error {
 	err := c.change(id, "restart", running, func(n node) error {
-		if err := c.waitUnregistered(ctx, n); err != nil {
+		if err := c.waitKilledUnregistered(ctx); err != nil {
 			return err
 		}
 		c.setKilled(id, false)

@@ -152,6 +152,21 @@ func (e *engine) tryZooKeeper(ctx context.Context, spec nodeSpec, bindings docke
 	return err
 }
 
+// waitKilledUnregistered waits for every killed broker, because one of them may still be the controller.
+// On Kafka 2.8, a broker that starts during the controller's failover can stay out of the ISR.
+func (c *Cluster) waitKilledUnregistered(ctx context.Context) error {
+	for _, id := range c.NodeIDs() {
+		n, err := c.node(id)
+		if err != nil {
+			return err
+		}
+		if err := c.waitUnregistered(ctx, n); err != nil {
+			return fmt.Errorf("killed node %d: %w", id, err)
+		}
+	}
+	return nil
+}
+
 // waitUnregistered waits until no ZooKeeper session holds a killed broker's ID. A broker that starts
 // earlier exits with a NodeExistsException. For any other node, it returns at once.
 func (c *Cluster) waitUnregistered(ctx context.Context, n node) error {
