@@ -173,3 +173,7 @@ func BenchmarkRun(b *testing.B) {
 		}
 	}
 }
+
+func intersects(a, b []int32) bool {
+	return slices.ContainsFunc(a, func(v int32) bool { return slices.Contains(b, v) })
+}

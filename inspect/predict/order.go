@@ -26,33 +26,36 @@ func (s *simulation) inAnyOrder(nodes []int32, handle func(*simulated, electionC
 		if len(concerned) == 0 {
 			continue
 		}
+		// after returns the context once the brokers are handled.
+		after := func(handled []int32) electionContext {
+			return s.electionContext(p, func(id int32) bool {
+				if slices.Contains(handled, id) {
+					return joining
+				}
+				return s.isActive(id)
+			})
+		}
+		var returned []int32
+		if joining {
+			returned = concerned
+		}
 		var states []state
 		for _, order := range orders(concerned) {
-			for _, one := range p.states {
-				leader, rule := one.leader, one.rule
+			for _, before := range p.states {
+				one := before
 				for k, node := range order {
-					handled := order[:k+1]
-					t := s.electionContext(p, func(id int32) bool {
-						if slices.Contains(handled, id) {
-							return joining
-						}
-						return s.isActive(id)
-					})
-					one = handle(p, t, one, node)
+					one = handle(p, after(order[:k+1]), one, node)
 				}
-				if one.leader == leader && leader != NoLeader {
-					one.rule = rule // any leader in between was transient
+				if one.leader == before.leader && one.leader != NoLeader {
+					one.rule = before.rule // any leader in between was transient
 				}
+				one = p.catchUp(after(order), before, one, returned)
 				if len(states) < maxStates && !slices.ContainsFunc(states, one.same) {
 					states = append(states, one)
 				}
 			}
 		}
-		elected := states[0].leader != p.states[0].leader
 		p.states = states
-		if elected {
-			p.settleAmong(s, nodes, joining)
-		}
 	}
 }
 
@@ -62,21 +65,6 @@ func (s *simulation) inAnyOrder(nodes []int32, handle func(*simulated, electionC
 func (p *simulated) concerns(node int32) bool {
 	return slices.Contains(p.fixed.Replicas, node) ||
 		slices.ContainsFunc(p.states, func(one state) bool { return slices.Contains(one.elr, node) })
-}
-
-// settleAmong calls settle as if nodes were already fenced.
-func (p *simulated) settleAmong(s *simulation, nodes []int32, joining bool) {
-	if joining {
-		return // register handles catching up
-	}
-	was := make(map[int32]bool, len(nodes))
-	for _, node := range nodes {
-		was[node], s.brokers[node].Fenced = s.brokers[node].Fenced, true
-	}
-	p.settle(s)
-	for _, node := range nodes {
-		s.brokers[node].Fenced = was[node]
-	}
 }
 
 // orders returns the orders to try, starting with the given one.

@@ -298,7 +298,6 @@ func (s *simulation) register(nodes []int32) {
 	for _, node := range nodes {
 		s.brokers[node].Fenced = false
 	}
-	s.catchUp(nodes)
 }
 
 // allowed returns the type of the controller's automatic elections.
@@ -332,9 +331,6 @@ func (s *simulation) elect(step Step) {
 		if named[tp] || result != ElectionNotNeeded {
 			s.elections = append(s.elections, Election{TopicPartition: tp, From: broker(before.leader), To: broker(after.leader), Result: result, Reason: reasonOf(before, after)})
 		}
-		if result == ElectionDone {
-			p.settle(s)
-		}
 	}
 	for _, tp := range step.partitions {
 		if !found[tp] {
@@ -364,11 +360,12 @@ func (s *simulation) electOne(p *simulated, one state, kind stepKind) (state, El
 		kind == electUnclean && one.leader != NoLeader:
 		return one, ElectionNotNeeded
 	}
-	next, changed := s.electionContext(p, s.isActive).alter(one, one.isr, how, NoLeader)
+	t := s.electionContext(p, s.isActive)
+	next, changed := t.alter(one, one.isr, how, NoLeader)
 	if !changed {
 		return one, failure
 	}
-	return next, ElectionDone
+	return p.catchUp(t, one, next, nil), ElectionDone
 }
 
 func (s *simulation) electionContext(p *simulated, active func(int32) bool) electionContext {
@@ -386,35 +383,26 @@ func (s *simulation) isActive(id int32) bool {
 	return b != nil && !b.Fenced
 }
 
-// catchUp expands the ISR of every partition with a replica on a returned
-// broker.
-func (s *simulation) catchUp(returned []int32) {
-	for i := range s.partitions {
-		p := &s.partitions[i]
-		if intersects(p.fixed.Replicas, returned) {
-			p.settle(s)
+// catchUp models the AlterPartition request with which the leader adds followers to the ISR after a
+// step (ReplicationControlManager.alterPartition). A follower that was lagging behind a leader may
+// keep lagging, so it is added only if its broker has returned.
+func (p *simulated) catchUp(t electionContext, before, now state, returned []int32) state {
+	if now.leader == NoLeader || !t.alive(now.leader) {
+		return now
+	}
+	followers := returned
+	if before.leader == NoLeader {
+		followers = p.fixed.Replicas
+	}
+	if len(followers) == 0 {
+		return now
+	}
+	isr := now.isr
+	for _, replica := range p.fixed.Replicas {
+		if slices.Contains(followers, replica) && t.alive(replica) {
+			isr = union(isr, []int32{replica})
 		}
 	}
-}
-
-// settle models the AlterPartition request of a leader whose followers have all
-// caught up (ReplicationControlManager.alterPartition).
-func (p *simulated) settle(s *simulation) {
-	t := s.electionContext(p, s.isActive)
-	for j, one := range p.states {
-		if one.leader == NoLeader || !t.alive(one.leader) {
-			continue
-		}
-		isr := one.isr
-		for _, replica := range p.fixed.Replicas {
-			if t.alive(replica) {
-				isr = union(isr, []int32{replica})
-			}
-		}
-		p.states[j], _ = t.alter(one, isr, p.allowed(), NoLeader)
-	}
-}
-
-func intersects(a, b []int32) bool {
-	return slices.ContainsFunc(a, func(v int32) bool { return slices.Contains(b, v) })
+	now, _ = t.alter(now, isr, p.allowed(), NoLeader)
+	return now
 }

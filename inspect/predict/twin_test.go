@@ -159,17 +159,10 @@ func (w *twin) unfence(alive func(int32) bool) {
 	}
 }
 
-func (w *twin) catchUp(alive func(int32) bool) {
-	if w.leader == NoLeader || !alive(w.leader) {
-		return
+func (w *twin) catchUp(id int32) {
+	if w.leader != NoLeader && !slices.Contains(w.fixed.FailedReplicas, id) {
+		w.shrinkOrGrow(w.isr.plus(id), NoLeader)
 	}
-	isr := w.isr.plus()
-	for _, id := range w.fixed.Replicas {
-		if alive(id) && !slices.Contains(w.fixed.FailedReplicas, id) {
-			isr[id] = true
-		}
-	}
-	w.shrinkOrGrow(isr, NoLeader)
 }
 
 // twinStep returns the resulting state for every order of the step's nodes.
@@ -197,8 +190,14 @@ func twinStep(w twin, step Step, brokers []Broker) []twin {
 				one.fence(id, func(other int32) bool { return up[other] })
 			}
 		}
-		if step.kind == comeBack && slices.ContainsFunc(step.nodes, func(id int32) bool { return slices.Contains(one.fixed.Replicas, id) }) || one.leader != led {
-			one.catchUp(func(id int32) bool { return up[id] })
+		returned := set{}
+		if step.kind == comeBack {
+			returned = newSet(step.nodes)
+		}
+		for _, id := range one.fixed.Replicas {
+			if up[id] && (returned[id] || led == NoLeader) {
+				one.catchUp(id)
+			}
 		}
 		all = append(all, one)
 	}

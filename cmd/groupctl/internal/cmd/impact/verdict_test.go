@@ -23,6 +23,7 @@ func TestVerdictOfARollingRestart(t *testing.T) {
 		"healthy":              {partition: on(2, three, three), start: "SAFE"},
 		"a voter is down":      {partition: on(2, three, three), voterDown: true, start: "UNSAFE", in: "quorum"},
 		"below the minimum":    {partition: on(2, two, two), start: "UNSAFE", in: `min.insync.replicas ("a-0")`},
+		"a follower lags":      {partition: on(2, three, two), start: "UNSAFE", in: `min.insync.replicas ("a-0")`},
 		"below it already":     {partition: on(2, three, []int32{3}), start: "SAFE"},
 		"last in-sync replica": {partition: on(1, two, one), start: "UNSAFE", in: `offline ("a-0")`},
 		"one replica":          {partition: on(1, one, one), start: "SAFE", in: `one replica would be offline meanwhile ("a-0")`},
