@@ -42,8 +42,8 @@
 //	         joins the ISR of each of its partitions that has a leader.
 //
 // After each step, the model assumes that replicas catch up if their broker has returned, or their
-// partition was offline and now has a leader. Any other replica that was out of sync stays out of
-// sync, also under a new leader.
+// partition had no leader in the metadata and now has one. Any other replica that was out of sync
+// stays out of sync, also under a new leader.
 //
 // The nodes of one step go down or return simultaneously. The controller still handles them one at
 // a time, in an unpredictable order. If that order decides the leader, [Change.Alternatives] lists

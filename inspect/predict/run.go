@@ -385,7 +385,7 @@ func (s *simulation) isActive(id int32) bool {
 
 // catchUp models the AlterPartition request with which the leader adds followers to the ISR after a
 // step (ReplicationControlManager.alterPartition). A follower that was lagging behind a leader may
-// keep lagging, so it is added only if its broker has returned.
+// keep lagging, so it is added only if its broker has returned, or the partition had no leader.
 func (p *simulated) catchUp(t electionContext, before, now state, returned []int32) state {
 	if now.leader == NoLeader || !t.alive(now.leader) {
 		return now
