@@ -3,6 +3,8 @@ package predict
 import (
 	"slices"
 	"testing"
+
+	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
 func TestLaggingReplicaStaysOutOfSync(t *testing.T) {
@@ -29,6 +31,34 @@ func TestLaggingReplicaStaysOutOfSync(t *testing.T) {
 		got := o.After.Partitions[0]
 		if got.Leader != test.leader || !slices.Equal(slices.Sorted(slices.Values(got.ISR)), test.isr) {
 			t.Errorf("%s: got leader %d and ISR %v, want %d and %v", name, got.Leader, got.ISR, test.leader, test.isr)
+		}
+	}
+}
+
+func TestLaggingNeverStartsInACaughtUpCluster(t *testing.T) {
+	for random := range randomtest.Cases(t, 1000) {
+		c := randomCluster(random)
+		for _, b := range c.Brokers {
+			c.Voters = append(c.Voters, Voter{ID: b.ID})
+		}
+		for i := range c.Partitions {
+			c.Partitions[i].FailedReplicas = nil
+			c.Partitions[i].ISR = c.Partitions[i].Replicas
+		}
+		for range 8 {
+			o, err := Run(c, randomStep(random, c))
+			if err != nil {
+				t.Fatal(err)
+			}
+			c = o.After
+			for _, p := range c.Partitions {
+				for _, b := range c.Brokers {
+					isFollowing := p.Leader != NoLeader && !b.Fenced && slices.Contains(p.Replicas, b.ID)
+					if isFollowing && !slices.Contains(p.ISR, b.ID) {
+						t.Fatalf("got %+v, want broker %d in the ISR", p, b.ID)
+					}
+				}
+			}
 		}
 	}
 }
