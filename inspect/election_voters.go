@@ -54,10 +54,11 @@ func isBrokerDown(brokers []predict.Broker, id int32) bool {
 	return slices.ContainsFunc(brokers, func(b predict.Broker) bool { return b.ID == id && b.Down })
 }
 
-// checkFollowers polls the quorum until each follower is seen to be up or down, or time runs out. The fetch times
-// come from the active controller's clock, so the latest of them serves as the current time.
-func (in *Inspector) checkFollowers(ctx context.Context, servers []kmsg.MetadataResponseBroker, quorum *rpc.QuorumPartition) map[int32]voterState {
-	states := map[int32]voterState{}
+// checkFollowers polls the quorum until each follower is seen to be up or down, or time runs out. It also returns
+// the last active controller that it saw. The fetch times come from that controller's clock, so the latest of them
+// serves as the current time.
+func (in *Inspector) checkFollowers(ctx context.Context, servers []kmsg.MetadataResponseBroker, quorum *rpc.QuorumPartition) (states map[int32]voterState, leader int32) {
+	states = map[int32]voterState{}
 	fetches := map[int32]int{} // of the unconfirmed followers
 	for _, v := range quorum.CurrentVoters {
 		silence, known := quorum.Silence(v.ReplicaID)
@@ -74,8 +75,12 @@ func (in *Inspector) checkFollowers(ctx context.Context, servers []kmsg.Metadata
 	defer cancel()
 	for len(fetches) > 0 && xtime.Sleep(ctx, fetchPause) {
 		later, err := in.cluster.DescribeQuorum(ctx, servers)
-		if err != nil {
+		if err != nil || later.LeaderID < 0 || later.LeaderEpoch < quorum.LeaderEpoch {
 			continue // retry until the timeout
+		}
+		if later.LeaderID != quorum.LeaderID { // the former controller may have exited
+			states[quorum.LeaderID] = voterUnconfirmed
+			fetches[quorum.LeaderID] = 0
 		}
 		for id := range fetches {
 			hasSameClock := later.LeaderEpoch == quorum.LeaderEpoch
@@ -94,7 +99,7 @@ func (in *Inspector) checkFollowers(ctx context.Context, servers []kmsg.Metadata
 		}
 		quorum = later
 	}
-	return states
+	return states, quorum.LeaderID
 }
 
 // observersFrom returns the non-voting controllers: quorum observers that are not brokers.

@@ -240,6 +240,49 @@ func TestVotersAreUpIfTheyKeepFetching(t *testing.T) {
 	}
 }
 
+func TestElectionStateFollowsAChangeOfController(t *testing.T) {
+	for name, hasExited := range map[string]bool{"that has exited": true, "that is a follower now": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			kafkatest.InVirtualTime(t, func(t *testing.T) {
+				fake := newElectionFake(t, 0, func(fake *kafkatest.Cluster) {
+					began := time.Now()
+					fake.ControlKey(int16(kmsg.DescribeQuorum), func(req kmsg.Request) (kmsg.Response, error, bool) {
+						fake.KeepControl()
+						passed := time.Since(began)
+						answer := quorumResponse(func(_ *kmsg.DescribeQuorumResponse, p *kmsg.DescribeQuorumResponseTopicPartition) {
+							for i, id := range []int32{1, 2, 9} {
+								p.CurrentVoters[i].ReplicaID = id
+								p.CurrentVoters[i].LastFetchTimestamp = 1_000_000 + passed.Milliseconds()
+							}
+							if passed < 300*time.Millisecond {
+								p.LeaderID, p.LeaderEpoch = 9, 4
+								return
+							}
+							p.LeaderID, p.LeaderEpoch = 2, 5
+							if hasExited {
+								p.CurrentVoters[2].LastFetchTimestamp = -1
+							}
+						})
+						answer.Version = req.GetVersion()
+						return answer, nil, true
+					})
+				})
+				answer, err := inspect.New(newClient(t, fake)).ElectionState(testContext(t))
+				if err != nil || answer.Err() != nil {
+					t.Fatalf("got error %v, errors %+v; want none", err, answer.Errors)
+				}
+				if want := []predict.Voter{{ID: 1}, {ID: 2}, {ID: 9, Down: hasExited}}; !slices.Equal(answer.Data.Voters, want) {
+					t.Errorf("got voters %+v, want %+v", answer.Data.Voters, want)
+				}
+				if got := *answer.Data.Controller; got != 2 {
+					t.Errorf("got controller %d, want 2", got)
+				}
+			})
+		})
+	}
+}
+
 func TestElectionStateWithoutGroups(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newElectionFake(t, 0)
