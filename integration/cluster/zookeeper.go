@@ -153,7 +153,7 @@ func (e *engine) tryZooKeeper(ctx context.Context, spec nodeSpec, bindings docke
 }
 
 // waitKilledUnregistered waits for every killed broker, because one of them may still be the controller.
-// On Kafka 2.8, a broker that starts during the controller's failover can stay out of the ISR.
+// A start during that controller's failover is the suspected reason why a Kafka 2.8 broker can stay out of the ISR.
 func (c *Cluster) waitKilledUnregistered(ctx context.Context) error {
 	for _, id := range c.NodeIDs() {
 		n, err := c.node(id)
