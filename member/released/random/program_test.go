@@ -176,6 +176,10 @@ func draw(r *rand.Rand) program {
 	return p
 }
 
+// shortHang outlasts a restart's drain by less than the shortest StallTimeout. Otherwise the next member would
+// stall only if it got its partitions quickly.
+const shortHang = 18 * time.Second
+
 // drawCanceled returns a program whose calls outlast a drain, and that does not report the cancellation. It has no
 // other errors, which it would swallow too.
 func drawCanceled(r *rand.Rand) program {
@@ -190,7 +194,7 @@ func drawCanceled(r *rand.Rand) program {
 		change:     pick(r, join, deploy, restart),
 		changeAt:   5 * time.Second,
 		faults:     []fault{hang},
-		hangTime:   pick(r, 20*time.Second, 30*time.Second),
+		hangTime:   pick(r, shortHang, 30*time.Second),
 		latency:    pick(r, 10*time.Millisecond, 20*time.Millisecond),
 	}
 	p.byKey = r.IntN(5) == 0
