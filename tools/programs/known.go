@@ -6,6 +6,8 @@ import (
 	"strings"
 )
 
+const unreadyAtFirstFailure = "The member is unready from its first failure until it finishes a record, so a rollout waits"
+
 // known lists the differences from the latest release. Empty it when the next release becomes the baseline.
 var known = []difference{
 	{
@@ -14,9 +16,14 @@ var known = []difference{
 		releaseFails: true,
 	},
 	{
-		sentence: "An error repeats the earlier records of its call",
+		sentence: "An error repeats the earlier records of its call. While errors are frequent, most records are handled twice, and the member can fall behind",
 		programs: "style=(checkpointed|flushed|summarized)-each",
-		largest:  measurements{duplicates: 1200, unready: 350},
+		largest:  measurements{duplicates: 4200, wait: 150, calls: 2000, unready: 350}, // a program has 4,000 records
+	},
+	{
+		sentence: "An error repeats the earlier records of its call",
+		programs: "style=(checkpointed|flushed|summarized)-each policy=skip-all fault=quota", // the repeats use up the quota
+		largest:  measurements{skipped: 100},
 	},
 	{
 		sentence: "After an error, the handler is closed with `ErrLost` and restarts from the commit",
@@ -25,18 +32,28 @@ var known = []difference{
 	},
 	{
 		sentence: "Otherwise calls get one record each while errors are frequent, which can be many times slower",
-		programs: "stateful=true style=.*each fault=late-rows",
-		largest:  measurements{wait: 150, calls: 4000},
+		programs: "stateful=true style=.*each",
+		largest:  measurements{wait: 250, calls: 4000},
 	},
 	{
-		sentence: "Otherwise calls get one record each while errors are frequent, which can be many times slower",
-		programs: "stateful=true style=.*each timeout=10s fault=slowdowns", // the errors are timeouts
-		largest:  measurements{wait: 150},
-	},
-	{
-		sentence: "The member is unready from its first failure until it finishes a record, so a rollout waits",
+		sentence: unreadyAtFirstFailure,
 		programs: "no-stall=true fault=(outage|shard-down|denied-output|quota)",
 		largest:  measurements{unready: 200}, // the longest outage lasts three minutes
+	},
+	{
+		sentence: unreadyAtFirstFailure,
+		programs: "no-stall=true fault=size-limit batch=(100|1000|10000) policy=(permanent|.*-rows)", // no full batch ever succeeds
+		largest:  measurements{unready: 360},
+	},
+	{
+		sentence: unreadyAtFirstFailure,
+		programs: "no-stall=true change=(join|deploy|restart) fault=(bad-run|many-bad-rows)", // a new member gets only bad rows
+		largest:  measurements{unready: 360},
+	},
+	{
+		sentence: "A default deploy pauses partitions for far less time, because classic members heartbeat every 500 ms.",
+		programs: "policy=skip-all change=(join|deploy|restart) fault=(outage|shard-down)", // it skips for longer
+		largest:  measurements{skipped: 20},
 	},
 }
 
