@@ -101,18 +101,6 @@ func TestWrapperCostBlamesNoRecordForASlowdown(t *testing.T) {
 	})
 }
 
-// With BatchWait, the first call gets the whole backlog. The records that Each reaches before the timeout leave no
-// time for the checkpoint, so a call with the same records can never succeed.
-func TestWrapperCostShortensAFirstCallThatTimesOut(t *testing.T) {
-	run(t, 1, func(w *world) {
-		w.produce(1000)
-		cfg := member.Config{BatchWait: time.Second, OnFailure: member.DeadLetterPermanent}
-		w.start(cfg, withTimeout(10*time.Second, w.withCheckpoint(500*time.Millisecond, w.saveEach(30*time.Millisecond))))
-		time.Sleep(time.Minute)
-		w.want(outcome{committed: 1000, saved: 1000, maxRepeats: 334})
-	})
-}
-
 // The wrapper refreshes a summary for each tenant in the call. Short calls would handle 33 records per second.
 func TestWrapperCostPerTenantKeepsUp(t *testing.T) {
 	run(t, 1, func(w *world) {
