@@ -78,7 +78,7 @@ func (in *Inspector) checkFollowers(ctx context.Context, servers []kmsg.Metadata
 		if err != nil || later.LeaderID < 0 || later.LeaderEpoch < quorum.LeaderEpoch {
 			continue // retry until the timeout
 		}
-		if later.LeaderID != quorum.LeaderID { // the former controller may have exited
+		if quorum.LeaderID >= 0 && later.LeaderID != quorum.LeaderID { // the former controller may have exited
 			states[quorum.LeaderID] = voterUnconfirmed
 			fetches[quorum.LeaderID] = 0
 		}
