@@ -6,7 +6,16 @@ import (
 	"strings"
 )
 
-const unreadyAtFirstFailure = "The member is unready from its first failure until it finishes a record, so a rollout waits"
+// Sentences and programs that several differences share.
+const (
+	wrappedEachFallsBehind = "While errors are frequent, most records are handled twice, and the member can fall behind"
+	statefulEachSlowsDown  = "Otherwise calls get one record each while errors are frequent, which can be many times slower"
+	unreadyAtFirstFailure  = "The member is unready from its first failure until it finishes a record, so a rollout waits"
+
+	wrappedEach      = "style=(checkpointed|flushed|summarized)-each"
+	frequentErrors   = "fault=(.*-rows|bad-run|flaky|quota)"
+	frequentTimeouts = "timeout=10s fault=slowdowns"
+)
 
 // known lists the differences from the latest release. Empty it when the next release becomes the baseline.
 var known = []difference{
@@ -16,13 +25,23 @@ var known = []difference{
 		releaseFails: true,
 	},
 	{
-		sentence: "An error repeats the earlier records of its call. While errors are frequent, most records are handled twice, and the member can fall behind",
-		programs: "style=(checkpointed|flushed|summarized)-each",
-		largest:  measurements{duplicates: 4200, wait: 150, calls: 2000, unready: 350}, // a program has 4,000 records
+		sentence: "An error repeats the earlier records of its call",
+		programs: wrappedEach,
+		largest:  measurements{duplicates: 1200, unready: 350},
 	},
 	{
-		sentence: "An error repeats the earlier records of its call",
-		programs: "style=(checkpointed|flushed|summarized)-each policy=skip-all fault=quota", // the repeats use up the quota
+		sentence: wrappedEachFallsBehind,
+		programs: wrappedEach + " " + frequentErrors,
+		largest:  measurements{duplicates: 4200, wait: 150}, // a program has 4,000 records
+	},
+	{
+		sentence: wrappedEachFallsBehind,
+		programs: wrappedEach + " " + frequentTimeouts,
+		largest:  measurements{wait: 80, calls: 2000},
+	},
+	{
+		sentence: "Under a rate limit, more records reach `OnFailure`",
+		programs: wrappedEach + " policy=skip-all fault=quota",
 		largest:  measurements{skipped: 100},
 	},
 	{
@@ -31,9 +50,14 @@ var known = []difference{
 		largest:  measurements{duplicates: 1200},
 	},
 	{
-		sentence: "Otherwise calls get one record each while errors are frequent, which can be many times slower",
-		programs: "stateful=true style=.*each",
+		sentence: statefulEachSlowsDown,
+		programs: "stateful=true style=.*each " + frequentErrors,
 		largest:  measurements{wait: 250, calls: 4000},
+	},
+	{
+		sentence: statefulEachSlowsDown,
+		programs: "stateful=true style=.*each " + frequentTimeouts,
+		largest:  measurements{wait: 150, calls: 4000},
 	},
 	{
 		sentence: unreadyAtFirstFailure,
@@ -47,12 +71,17 @@ var known = []difference{
 	},
 	{
 		sentence: unreadyAtFirstFailure,
-		programs: "no-stall=true change=(join|deploy|restart) fault=(bad-run|many-bad-rows)", // a new member gets only bad rows
-		largest:  measurements{unready: 360},
+		programs: "no-stall=true change=(join|deploy|restart) fault=bad-run", // a new member starts in the run
+		largest:  measurements{unready: 100},
 	},
 	{
-		sentence: "A default deploy pauses partitions for far less time, because classic members heartbeat every 500 ms.",
-		programs: "policy=skip-all change=(join|deploy|restart) fault=(outage|shard-down)", // it skips for longer
+		sentence: unreadyAtFirstFailure,
+		programs: "no-stall=true change=(join|deploy|restart) retry-topic=true fault=(bad-run|.*bad-rows)", // it gets only their retries
+		largest:  measurements{unready: 350},
+	},
+	{
+		sentence: "In an outage, `OnFailure` can therefore get a few more records.",
+		programs: "policy=skip-all change=(join|deploy|restart) fault=(outage|shard-down)",
 		largest:  measurements{skipped: 20},
 	},
 }
