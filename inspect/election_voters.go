@@ -24,7 +24,7 @@ const (
 	fetchesOfALiveVoter = 2
 )
 
-// A voterState is what the fetch times show about a follower. The zero value is a follower without a fetch time.
+// A voterState is what the polls show about a voter. The zero value is a voter without a fetch time.
 type voterState int
 
 const (
@@ -71,15 +71,19 @@ func (in *Inspector) checkFollowers(ctx context.Context, servers []kmsg.Metadata
 			fetches[v.ReplicaID] = 0
 		}
 	}
+	if quorum.LeaderID < 0 {
+		return states, quorum.LeaderID
+	}
 	ctx, cancel := context.WithTimeout(ctx, 2*fetchSilence)
 	defer cancel()
 	for len(fetches) > 0 && xtime.Sleep(ctx, fetchPause) {
 		later, err := in.cluster.DescribeQuorum(ctx, servers)
+		states[quorum.LeaderID] = voterUnconfirmed // it may have exited, unless it has responded
 		if err != nil || later.LeaderID < 0 || later.LeaderEpoch < quorum.LeaderEpoch {
 			continue // retry until the timeout
 		}
-		if quorum.LeaderID >= 0 && later.LeaderID != quorum.LeaderID { // the former controller may have exited
-			states[quorum.LeaderID] = voterUnconfirmed
+		states[later.LeaderID] = voterUp
+		if later.LeaderID != quorum.LeaderID {
 			fetches[quorum.LeaderID] = 0
 		}
 		for id := range fetches {

@@ -283,6 +283,34 @@ func TestElectionStateFollowsAChangeOfController(t *testing.T) {
 	}
 }
 
+func TestElectionStateNamesAControllerThatStopsResponding(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newElectionFake(t, 0, func(fake *kafkatest.Cluster) {
+			began := time.Now()
+			fake.ControlKey(int16(kmsg.DescribeQuorum), func(req kmsg.Request) (kmsg.Response, error, bool) {
+				fake.KeepControl()
+				answer := quorumResponse(func(response *kmsg.DescribeQuorumResponse, p *kmsg.DescribeQuorumResponseTopicPartition) {
+					p.LeaderID, p.LeaderEpoch = 9, 4
+					for i, id := range []int32{1, 2, 9} {
+						p.CurrentVoters[i].ReplicaID = id
+						p.CurrentVoters[i].LastFetchTimestamp = 1_000_000
+					}
+					if time.Since(began) > 300*time.Millisecond {
+						response.ErrorCode = kerr.RequestTimedOut.Code
+					}
+				})
+				answer.Version = req.GetVersion()
+				return answer, nil, true
+			})
+		})
+		answer, err := inspect.New(newClient(t, fake)).ElectionState(testContext(t))
+		isController := func(p inspect.Problem) bool { return p.Target == "node 9" }
+		if err != nil || !slices.ContainsFunc(answer.Errors, isController) {
+			t.Errorf("got error %v, errors %+v; want only errors, one of them for node 9", err, answer.Errors)
+		}
+	})
+}
+
 func TestElectionStateWithoutGroups(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newElectionFake(t, 0)
