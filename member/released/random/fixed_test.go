@@ -31,6 +31,12 @@ var fixedPrograms = map[uint64]program{
 		style: batch, maxBatch: 1000, policy: stopMember, partitions: 1,
 		latency: 4 * time.Second, change: restart, changeAt: 10 * time.Second,
 	},
+	// A sink's call that is admitted while the drain cancels it causes no warning.
+	407: {
+		style: timedSink, timeout: 10 * time.Second, maxBatch: 100, batchWait: 200 * time.Millisecond, partitions: 24,
+		policy: deadLetterAll, attempts: 1, backoff: 2 * time.Second, concurrency: 2,
+		latency: 200 * time.Millisecond, faults: []fault{lateRows}, change: restart, changeAt: 5 * time.Second,
+	},
 }
 
 func programOf(seed uint64) program {
