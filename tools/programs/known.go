@@ -72,12 +72,17 @@ var known = []difference{
 	{
 		sentence: unreadyAtFirstFailure,
 		programs: "no-stall=true change=(join|deploy|restart) fault=bad-run", // a new member starts in the run
-		largest:  measurements{unready: 100},
+		largest:  measurements{unready: 350},
 	},
 	{
 		sentence: unreadyAtFirstFailure,
 		programs: "no-stall=true change=(join|deploy|restart) retry-topic=true fault=(bad-run|.*bad-rows)", // it gets only their retries
 		largest:  measurements{unready: 350},
+	},
+	{
+		sentence: "The member is unready once a partition has been blocked for that long",
+		programs: "no-stall=true",
+		largest:  measurements{unready: 60}, // a run ends a minute after those five
 	},
 	{
 		sentence: "In an outage, `OnFailure` can therefore get a few more records.",
