@@ -86,7 +86,7 @@ func TestWrapperThatReplacesTheErrorRepeatsEarlierRecordsOnce(t *testing.T) {
 	})
 }
 
-func TestWrapperWithOneAttemptWaitsForNoBackoff(t *testing.T) {
+func TestWrapperWithOneAttemptWaitsForNoCustomBackoff(t *testing.T) {
 	run(t, 1, func(w *world) {
 		w.produce(100)
 		cfg := member.Config{Attempts: 1, Backoff: func(int) time.Duration { return time.Minute }, OnFailure: always(member.DeadLetter)}
