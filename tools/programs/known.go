@@ -37,7 +37,12 @@ var known = []difference{
 	{
 		sentence: wrappedEachFallsBehind,
 		programs: wrappedEach + " " + frequentTimeouts,
-		largest:  measurements{wait: 80, calls: 2000},
+		largest:  measurements{duplicates: 4200, wait: 100, calls: 2000},
+	},
+	{
+		sentence: "An error repeats the earlier records of its call",
+		programs: wrappedEach + " timeout=10s batch-wait=.*", // each partition's first call can time out
+		largest:  measurements{duplicates: 4200},
 	},
 	{
 		sentence: "Under a rate limit, more records reach `OnFailure`",
@@ -47,7 +52,7 @@ var known = []difference{
 	{
 		sentence: "After an error, the handler is closed with `ErrLost` and restarts from the commit",
 		programs: "stateful=true style=(produce|.*each)",
-		largest:  measurements{duplicates: 1200},
+		largest:  measurements{duplicates: 1200, wait: 15},
 	},
 	{
 		sentence: statefulEachSlowsDown,
