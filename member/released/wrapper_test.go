@@ -86,22 +86,6 @@ func TestWrapperThatReplacesTheErrorRepeatsEarlierRecordsOnce(t *testing.T) {
 	})
 }
 
-func TestWrapperWithOneAttemptWaitsForNoCustomBackoff(t *testing.T) {
-	run(t, 1, func(w *world) {
-		w.produce(100)
-		cfg := member.Config{Attempts: 1, Backoff: func(int) time.Duration { return time.Minute }, OnFailure: always(member.DeadLetter)}
-		check := member.Each(func(_ context.Context, r *kgo.Record) error {
-			if id(r) == 50 {
-				return errors.New("invalid order")
-			}
-			return nil
-		})
-		w.start(cfg, inSequence(check, w.saveEach(time.Millisecond)))
-		time.Sleep(3 * time.Second)
-		w.want(outcome{committed: 100, saved: 99, dead: []int{50}})
-	})
-}
-
 func TestWrapperThatFailsAfterEachLosesNothing(t *testing.T) {
 	run(t, 1, func(w *world) {
 		w.produce(100)

@@ -45,6 +45,11 @@ var known = []difference{
 		largest:  measurements{duplicates: 4200},
 	},
 	{
+		sentence: "The failed record is then retried alone after a backoff, even with one attempt",
+		programs: wrappedEach + " " + frequentErrors + " attempts=1|retry-topic=true backoff=2s",
+		largest:  measurements{wait: 300},
+	},
+	{
 		sentence: "Under a rate limit, more records reach `OnFailure`",
 		programs: wrappedEach + " policy=skip-all fault=quota",
 		largest:  measurements{skipped: 100},
