@@ -36,6 +36,11 @@ var known = []difference{
 	},
 	{
 		sentence: wrappedEachFallsBehind,
+		programs: wrappedEach + " fault=flaky", // the repeats fail too, and each failure has a backoff
+		largest:  measurements{wait: 200},
+	},
+	{
+		sentence: wrappedEachFallsBehind,
 		programs: wrappedEach + " " + frequentTimeouts,
 		largest:  measurements{duplicates: 4200, wait: 100, calls: 2000},
 	},
