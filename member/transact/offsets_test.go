@@ -1,17 +1,22 @@
 package transact_test
 
 import (
+	"context"
 	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member"
+	"github.com/groupkit/groupkit/member/transact"
 )
 
 func TestSecondGroupIgnoresAnotherClustersOffset(t *testing.T) {
@@ -107,6 +112,48 @@ func TestSecondGroupOverridesTheStartOfAMemberThatNeverRan(t *testing.T) {
 				p.start(config(atEnd), forward).WaitCommitted()
 				p.expect(c.without...)
 			})
+		})
+	}
+}
+
+// The isolated broker's log ends before the stored offset. Each attempt may ask another broker first.
+func TestSecondGroupIsNotJudgedByAFormerLeader(t *testing.T) {
+	for range 8 {
+		kafkatest.InVirtualTime(t, func(t *testing.T) {
+			cluster := kafkatest.NewCluster(t, kfake.NumBrokers(2), kfake.SeedTopics(1, "in"))
+			admin := cluster.NewClient(t)
+			produce := func() {
+				for range 5 {
+					if err := admin.ProduceSync(t.Context(), &kgo.Record{Topic: "in"}).FirstErr(); err != nil {
+						t.Fatal(err)
+					}
+				}
+			}
+			produce()
+			cluster.Isolate(t, cluster.LeaderFor("in", 0))
+			produce()
+			for group, offset := range map[string]int64{"g": 7, "g.transact": 8} {
+				var offsets kadm.Offsets
+				offsets.AddOffset("in", 0, offset, -1)
+				if err := kadm.NewClient(admin).CommitAllOffsets(t.Context(), group, offsets); err != nil {
+					t.Fatal(err)
+				}
+			}
+
+			m, err := member.New(config(cluster.Client()...))
+			if err != nil {
+				t.Fatal(err)
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			var transformed []int64
+			err = transact.Run(ctx, m, func(_ context.Context, r *kgo.Record) ([]*kgo.Record, error) {
+				transformed = append(transformed, r.Offset)
+				return nil, nil
+			})
+			if want := []int64{8, 9}; err != nil || !slices.Equal(transformed, want) {
+				t.Errorf("got the offsets %v and %v, want %v", transformed, err, want)
+			}
 		})
 	}
 }
