@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -22,12 +21,12 @@ const maxNamedTopics = 5
 // rarely, because a cluster may write each denial to an audit log.
 type rejections struct {
 	topics  map[string]error
-	retries int
-	retryAt time.Time
+	denials request.Denials
 }
 
 func newRejections(topics map[string]error) *rejections {
-	r := &rejections{topics: make(map[string]error), retryAt: time.Now().Add(request.DenialBackoff(1))}
+	r := &rejections{topics: make(map[string]error)}
+	r.denials.Add()
 	maps.Copy(r.topics, topics)
 	return r
 }
@@ -44,11 +43,10 @@ func (r *rejections) has(topic string) bool { return r.topics[topic] != nil }
 
 // takeTurn reports whether the next request may include the rejected topics, and if so starts the next backoff.
 func (r *rejections) takeTurn() bool {
-	if len(r.topics) == 0 || time.Now().Before(r.retryAt) {
+	if len(r.topics) == 0 || r.denials.IsWaiting() {
 		return false
 	}
-	r.retries++
-	r.retryAt = time.Now().Add(request.DenialBackoff(r.retries + 1))
+	r.denials.Add()
 	return true
 }
 

@@ -2,7 +2,6 @@ package request
 
 import (
 	"errors"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -34,7 +33,3 @@ func IsRejected(err error) bool {
 func IsDenied(err error) bool {
 	return errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.GroupAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed)
 }
-
-// DenialBackoff returns when to repeat a request after a number of denials in a row, each of which the cluster may
-// write to an audit log. It doubles from 1 to 16 minutes.
-func DenialBackoff(denials int) time.Duration { return time.Minute << min(max(denials-1, 0), 4) }

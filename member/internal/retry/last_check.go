@@ -2,7 +2,6 @@ package retry
 
 import (
 	"errors"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -14,14 +13,12 @@ import (
 // it requests authorized operations, and some services log a denial for each operation that the principal lacks.
 type lastCheck struct {
 	topicCheck
-	settled bool // it found no problems other than missing sources, and denied permissions or configs
-	denials int  // checks in a row that found one
-	at      time.Time
+	settled bool            // it found no problems other than missing sources, and denied permissions or configs
+	denials request.Denials // of the checks that found one
 }
 
 func (c *lastCheck) record(found topicCheck, err error) {
 	c.topicCheck = found
-	c.at = time.Now()
 	c.settled = err == nil && !found.pending
 	denied := false
 	for _, problem := range found.problems {
@@ -34,15 +31,15 @@ func (c *lastCheck) record(found topicCheck, err error) {
 		}
 	}
 	if denied {
-		c.denials++
+		c.denials.Add()
 	} else {
-		c.denials = 0
+		c.denials = request.Denials{}
 	}
 }
 
 // isReusable reports whether the result is valid if no topic was created or deleted since.
 func (c *lastCheck) isReusable() bool {
-	retryDue := c.denials > 0 && time.Since(c.at) >= request.DenialBackoff(c.denials)
+	retryDue := c.denials.Count() > 0 && !c.denials.IsWaiting()
 	return c.settled && !retryDue
 }
 

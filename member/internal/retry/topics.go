@@ -232,7 +232,8 @@ func retryAdvice(err error) string {
 func (w *Writer) watchDeadLetterTopic(ctx context.Context) {
 	defer w.events.Faults().Set(faults.DeadLetterTopic, nil)
 	reported := ""
-	for denials := 0; ; {
+	var denials request.Denials
+	for {
 		err := w.checkDeadLetterTopic(ctx)
 		if err == nil || ctx.Err() != nil {
 			return
@@ -245,8 +246,7 @@ func (w *Writer) watchDeadLetterTopic(ctx context.Context) {
 		}
 		pause := checkInterval
 		if request.IsDenied(err) {
-			denials++
-			pause = request.DenialBackoff(denials)
+			pause = denials.Add()
 		}
 		if !xtime.Sleep(ctx, pause) {
 			return
