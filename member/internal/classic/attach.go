@@ -17,30 +17,41 @@ import (
 // ErrAttached means that a Group already has a client.
 var ErrAttached = errors.New("the hooks are attached to another client: create separate Hooks for each client")
 
+// An attachment says how a Group got its client. It changes from unattached to either other state, and from
+// provisional to either other state.
+type attachment int
+
+const (
+	unattached  attachment = iota // the client is nil, and a rebalance starts the reminder
+	provisional                   // the reminder has attached the client that joined; Attach may still name another
+	attached                      // Attach has named the client, which no longer changes
+)
+
 // Attach gives g its client, and starts the term and the rebalance that were waiting for it.
 func (g *Group) Attach(client *kgo.Client) error {
 	if current, _ := g.attached(); current != client {
 		g.detach(current)
 	}
-	return g.attach(client, false)
+	return g.attach(client, attached)
 }
 
 // IsAttached reports whether Attach has succeeded.
 func (g *Group) IsAttached() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.client != nil && !g.provisional
+	return g.attachment == attached
 }
 
-func (g *Group) attach(client *kgo.Client, provisional bool) error {
+func (g *Group) attach(client *kgo.Client, how attachment) error {
 	s := kgox.SettingsOf(client)
 	g.mu.Lock()
-	if g.client != nil && g.client != client {
+	if g.attachment != unattached && g.client != client {
 		g.mu.Unlock()
 		return ErrAttached
 	}
-	wasExplicit := g.client != nil && !g.provisional
-	g.provisional = provisional && !wasExplicit
+	if g.attachment != attached { // the reminder may fire just after Attach
+		g.attachment = how
+	}
 	if g.channel.Load().Client() != client { // another client was created with Opts first
 		g.channel.Store(channel.For(client, s))
 	}
@@ -84,7 +95,7 @@ const attachGrace = 3 * time.Second
 
 // expectAttachLocked schedules attachConsumer.
 func (g *Group) expectAttachLocked() {
-	if g.client != nil || g.attachReminder != nil || g.ctx.Err() != nil {
+	if g.attachment != unattached || g.attachReminder != nil || g.ctx.Err() != nil {
 		return
 	}
 	g.attachReminder = time.AfterFunc(attachGrace, func() {
@@ -98,7 +109,7 @@ func (g *Group) expectAttachLocked() {
 // attachConsumer attaches the client that has joined the group, if the program has not.
 func (g *Group) attachConsumer() error {
 	g.mu.Lock()
-	isNeeded := g.client == nil && g.ctx.Err() == nil && g.events.Phase() != events.StateClosed
+	isNeeded := g.attachment == unattached && g.ctx.Err() == nil && g.events.Phase() != events.StateClosed
 	consumer := g.sharing.onlyConsumer()
 	g.mu.Unlock()
 	if !isNeeded {
@@ -112,17 +123,17 @@ func (g *Group) attachConsumer() error {
 			return err
 		}
 	}
-	_ = g.attach(consumer, true) // it fails only if the program has just attached a client
+	_ = g.attach(consumer, provisional) // it fails only if the program has just attached a client
 	return nil
 }
 
 // detach undoes attachConsumer, because the program may yet attach another client.
 func (g *Group) detach(client *kgo.Client) {
 	g.mu.Lock()
-	isProvisional := g.provisional && g.client == client
+	isProvisional := g.attachment == provisional && g.client == client
 	if isProvisional {
 		g.client = nil
-		g.provisional = false
+		g.attachment = unattached
 		g.attachReminder = nil
 		g.trigger.cancel()
 	}
