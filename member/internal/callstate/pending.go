@@ -32,32 +32,8 @@ type Ack interface {
 // it covers. settled is called once, with the result or the reason why there is none.
 type Observer func(from int) (settled func(error))
 
-// A Scope is the records of a call that work is started for.
-type Scope struct {
-	From, To int  // indexes
-	Single   bool // it is the current record of member.Each
-}
-
-// Remaining returns the records that are not marked as handled.
-func (c *Call) Remaining() Scope { return Scope{From: int(c.Handled.Load()), To: len(c.Records)} }
-
-// ScopeOf returns the current record if ctx is that of member.Each over the delivered batch, and otherwise
-// the remaining records.
-func (c *Call) ScopeOf(ctx context.Context) Scope {
-	scope := c.Remaining()
-	current := scope.To
-	if c.Style.MarksEachRecord() {
-		current = scope.From
-	} else if pass := c.passOf(ctx); pass != nil && pass.whole {
-		current = int(pass.done.Load())
-	}
-	if current < scope.To {
-		return Scope{From: max(current, scope.From), To: current + 1, Single: true}
-	}
-	return scope
-}
-
-// EndedAck returns an acknowledgement whose context is canceled with cause.
+// EndedAck returns an acknowledgement for work that comes too late to hold back a record. Its context is canceled
+// with cause, and its result is ignored.
 func EndedAck(ctx context.Context, cause error) Ack {
 	ctx, cancel := context.WithCancelCause(ctx)
 	cancel(cause)
