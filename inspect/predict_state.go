@@ -52,7 +52,7 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 // electionState leaves the problems with topic configs to the caller.
 func (in *Inspector) electionState(ctx context.Context) (Answer[predict.Cluster], *electionFacts, error) {
 	answer := newAnswer[predict.Cluster]()
-	ctx, lookups := rpc.TrackLookups(ctx)
+	in, lookups := in.trackLookups()
 	metadata, err := in.cluster.Metadata(ctx, []string{rpc.OffsetsTopicName})
 	if err != nil {
 		answer, err = answer.fail(problem.UnreachableCluster(in.client, err))
