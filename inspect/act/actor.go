@@ -6,12 +6,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/internal/shell"
 )
 
 // Actor changes a cluster through a client that the caller owns. It is safe for concurrent use.
 type Actor struct {
 	client       *kgo.Client
+	cluster      *rpc.Cluster
 	in           *inspect.Inspector
 	groupctl     []string
 	beforeDelete func(inspect.Answer[*Removal], SavedOffsets) error
@@ -19,7 +21,7 @@ type Actor struct {
 
 // New returns an Actor. It sends no requests.
 func New(client *kgo.Client) *Actor {
-	return &Actor{client: client, in: inspect.New(client, inspect.SkipMinISR(), inspect.SkipGroups()), groupctl: []string{"groupctl"}}
+	return &Actor{client: client, cluster: rpc.New(client), in: inspect.New(client, inspect.SkipMinISR(), inspect.SkipGroups()), groupctl: []string{"groupctl"}}
 }
 
 // WithCommands returns a copy of the Actor that changes how errors and warnings suggest groupctl
@@ -30,6 +32,14 @@ func (a *Actor) WithCommands(words ...string) *Actor {
 	with := *a
 	with.groupctl = slices.Clone(words)
 	return &with
+}
+
+// trackLookups returns a copy of the Actor for one call; see [rpc.Cluster.TrackLookups].
+func (a *Actor) trackLookups() (*Actor, *rpc.Lookups) {
+	cluster, lookups := a.cluster.TrackLookups()
+	call := *a
+	call.cluster = cluster
+	return &call, lookups
 }
 
 // command formats a groupctl command for a group, quoted for the shell.

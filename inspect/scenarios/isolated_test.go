@@ -132,8 +132,8 @@ func TestIsolatedBrokerCheckWaitsAtMostASecondForADeadBroker(t *testing.T) {
 			c.Hang(1)
 			client := c.NewClient(t, kgo.SeedBrokers(c.ListenAddrs()[0]))
 			began := time.Now()
-			ctx, _ := rpc.TrackLookups(t.Context())
-			cluster := rpc.New(client)
+			ctx := t.Context()
+			cluster, _ := rpc.New(client).TrackLookups()
 			cluster.Limiter = rpc.NewLimiter(1000)
 			cluster.Limiter.Wait(ctx, 0, false) // the first request of each lookup then goes to this broker
 			for range 5 {

@@ -120,7 +120,7 @@ func TestClusterChangeBeforeTheGroupsAreLoaded(t *testing.T) {
 	}
 	metadata.Topics = append(metadata.Topics, outdated)
 	call := func(ctx context.Context, client *kgo.Client) string {
-		listing, _ := New(client).FollowGroups(AwaitFailover(ctx), metadata, nil)
+		listing, _ := New(client).AwaitFailover().FollowGroups(ctx, metadata, nil)
 		return fmt.Sprint(wire.SortedKeys(listing.Groups), listing.Problems)
 	}
 	moveTo := func(after clusterState) changetest.Change {
@@ -138,8 +138,7 @@ func TestClusterChangeDuringAwaitedFailover(t *testing.T) {
 		defer impatient.Close()
 		moving := PartitionID{Topic: "a", Partition: 1}
 		topics := map[string]*TopicLeaders{"a": {Leaders: []int32{0, 1}}}
-		cluster := New(impatient)
-		ctx = AwaitFailover(ctx)
+		cluster := New(impatient).AwaitFailover()
 		ends, problems := cluster.LogEnds(ctx, topics, []PartitionID{moving})
 		if ends[moving].End == 2 && LeaderIn(cluster.LeadersAfterFailover(ctx, topics), moving) != 2 {
 			return "an outdated leader"

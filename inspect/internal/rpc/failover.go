@@ -28,18 +28,15 @@ const (
 // errFenced is the error of a request to a broker that the cluster no longer lists.
 var errFenced = fmt.Errorf("the broker is down: %w", kerr.CoordinatorNotAvailable)
 
-type failoverDeadlineKey struct{}
-
-// AwaitFailover returns a context whose requests to an unreachable coordinator or partition leader are repeated
-// until it is fenced. They share one deadline, so a broker that stays unreachable delays a call only once.
-func AwaitFailover(ctx context.Context) context.Context {
-	return context.WithValue(ctx, failoverDeadlineKey{}, time.Now().Add(failoverTime))
+// AwaitFailover returns a copy of the Cluster whose requests to an unreachable coordinator or partition leader are
+// repeated until it is fenced. They share one deadline, so a broker that stays unreachable delays a call only once.
+func (cluster *Cluster) AwaitFailover() *Cluster {
+	awaiting := *cluster
+	awaiting.failoverUntil = time.Now().Add(failoverTime)
+	return &awaiting
 }
 
-func awaitsFailover(ctx context.Context) bool {
-	deadline, _ := ctx.Value(failoverDeadlineKey{}).(time.Time)
-	return time.Now().Before(deadline)
-}
+func (cluster *Cluster) awaitsFailover() bool { return time.Now().Before(cluster.failoverUntil) }
 
 // unlessFenced calls send, which sends requests to a broker. A broker that has crashed or hangs cannot say that
 // its groups and partitions have moved. So once the cluster no longer lists it, send is canceled, and the error
@@ -55,7 +52,7 @@ func unlessFenced[T any](ctx context.Context, cluster *Cluster, node int32, send
 		}
 	})
 	value, err := send(sending)
-	for isDisconnected(err) && awaitsFailover(ctx) && xtime.Sleep(sending, coordinatorPause) {
+	for isDisconnected(err) && cluster.awaitsFailover() && xtime.Sleep(sending, coordinatorPause) {
 		value, err = send(sending)
 	}
 	cancel()
@@ -70,19 +67,19 @@ func unlessFenced[T any](ctx context.Context, cluster *Cluster, node int32, send
 	return value, err
 }
 
-// throughFailover is unlessFenced if ctx awaits a failover. Otherwise it only calls send, because the checks
+// throughFailover is unlessFenced if the cluster awaits a failover. Otherwise it only calls send, because the checks
 // would delay a partial answer.
 func throughFailover[T any](ctx context.Context, cluster *Cluster, node int32, send func(context.Context) (T, error)) (T, error) {
-	if !awaitsFailover(ctx) {
+	if !cluster.awaitsFailover() {
 		return send(ctx)
 	}
 	return unlessFenced(ctx, cluster, node, send)
 }
 
-// LeadersAfterFailover looks up the leaders of topics again if ctx awaits a failover, because a request since the
+// LeadersAfterFailover looks up the leaders of topics again if the cluster awaits a failover, because a request since the
 // last lookup may have outlasted one.
 func (cluster *Cluster) LeadersAfterFailover(ctx context.Context, topics map[string]*TopicLeaders) map[string]*TopicLeaders {
-	if !awaitsFailover(ctx) {
+	if !cluster.awaitsFailover() {
 		return topics
 	}
 	ctx, cancel := Optional(ctx)

@@ -17,27 +17,17 @@ import (
 
 // Lookups is what the leader lookups of one call have learned about the brokers. It is safe for concurrent use.
 type Lookups struct {
-	isTracked bool // the call reads Warnings
-
 	mu       sync.Mutex
 	silent   []int32 // they are not asked again, so that they delay the call only once
 	outdated []problem.Problem
 }
 
-type lookupsKey struct{}
-
-// TrackLookups returns a context whose leader lookups share their findings. If it is the first context that the
-// client is used with, its first lookup connects to all brokers.
-func TrackLookups(ctx context.Context) (context.Context, *Lookups) {
-	lookups := &Lookups{isTracked: true}
-	return context.WithValue(ctx, lookupsKey{}, lookups), lookups
-}
-
-func lookupsOf(ctx context.Context) *Lookups {
-	if lookups, ok := ctx.Value(lookupsKey{}).(*Lookups); ok {
-		return lookups
-	}
-	return new(Lookups)
+// TrackLookups returns a copy of the Cluster for one call, whose leader lookups share their findings. If the client
+// has not been used yet, the first lookup connects to all brokers.
+func (cluster *Cluster) TrackLookups() (*Cluster, *Lookups) {
+	tracking := *cluster
+	tracking.lookups = new(Lookups)
+	return &tracking, tracking.lookups
 }
 
 // Warnings returns a problem for each broker that was found to have outdated metadata.
@@ -62,7 +52,7 @@ func (l *Lookups) withoutSilent(brokers []kmsg.MetadataResponseBroker) []kmsg.Me
 // findOutdated asks all brokers for a topic whose leaders they disagreed on, and notes those that are still behind the
 // newest response. The others had only not heard of a recent election.
 func (l *Lookups) findOutdated(ctx context.Context, cluster *Cluster, topic string, newest kmsg.Response) {
-	if !l.isTracked || len(l.Warnings()) > 0 {
+	if len(l.Warnings()) > 0 {
 		return
 	}
 	ctx, cancelStep := Step(ctx, Third)

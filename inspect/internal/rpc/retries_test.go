@@ -49,15 +49,15 @@ func TestFencingIsCheckedOnlyWhileACoordinatorIsSilent(t *testing.T) {
 func TestFailoverIsAwaitedOnceAndOnlyOnRequest(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		cluster := New(scripted.NewClient(t, scripted.NewCoordinator(t).Options()...))
-		check := func(ctx context.Context, name string, want time.Duration) {
+		check := func(cluster *Cluster, name string, want time.Duration) {
 			began := time.Now()
-			_, err := unlessFenced(ctx, cluster, 0, func(context.Context) (any, error) { return nil, io.EOF })
+			_, err := unlessFenced(t.Context(), cluster, 0, func(context.Context) (any, error) { return nil, io.EOF })
 			if took := time.Since(began); !errors.Is(err, io.EOF) || took != want {
 				t.Errorf("%s: got %v after %v, want EOF after %v", name, err, took, want)
 			}
 		}
-		check(t.Context(), "by default", 0)
-		awaiting := AwaitFailover(t.Context())
+		awaiting := cluster.AwaitFailover()
+		check(cluster, "by default", 0)
 		check(awaiting, "the first request", failoverTime)
 		check(awaiting, "the second request", 0)
 	})
