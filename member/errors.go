@@ -16,6 +16,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/lifecycle"
 	"github.com/groupkit/groupkit/member/internal/planner"
 	"github.com/groupkit/groupkit/member/internal/retry"
+	"github.com/groupkit/groupkit/member/internal/session"
 	"github.com/groupkit/groupkit/member/internal/shutdown"
 	"github.com/groupkit/groupkit/member/internal/start"
 )
@@ -55,6 +56,14 @@ var (
 	// stepped down; see [ElectionConfig.StepDownAfter].
 	ErrResigned = election.ErrResigned
 )
+
+// ErrCommitBypassed is the error that a member logs, once, if other code commits
+// in its name through [Member.Client], as with CommitUncommittedOffsets or
+// CommitRecords. Such a call returns nil and changes no offset, because it could
+// include unhandled records. Remove it: the member commits handled records itself.
+//
+// Admin commits, such as kadm's, and commits in a transaction are not affected.
+var ErrCommitBypassed = session.ErrBypassed
 
 // ErrVeto is the error that [HooksConfig.OnPlan] returns to reject the proposed
 // assignment. Members then keep their partitions, and each unowned partition

@@ -2,66 +2,69 @@ package scenarios
 
 import (
 	"context"
-	"errors"
-	"sync/atomic"
+	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member"
 )
 
-func TestACommitThroughTheClientIsReportedAndRepaired(t *testing.T) {
-	for name, configure := range map[string]func(*member.Config){
-		"classic": func(cfg *member.Config) {
-			cfg.Lead = func(ctx context.Context, _ member.Term) error { <-ctx.Done(); return nil }
-		},
-		"KIP-848": onKIP848,
-	} {
+func TestCommitThroughTheClientChangesNoOffset(t *testing.T) {
+	for name, configure := range map[string]func(*member.Config){"classic": func(*member.Config) {}, "KIP-848": onKIP848} {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
 				cluster := fakeCluster848(t, 1)
-				produce(t, cluster, 1, 3)
-				earlier := startRun(t, cluster, configure, ignore)
-				committedAt(t, earlier, 3) // so that the next leader stores its token
-				shut(t, earlier.Member)
-
-				var failing atomic.Bool
-				r := startRun(t, cluster, func(cfg *member.Config) { configure(cfg); cfg.Attempts = 1000 }, func(context.Context, []*kgo.Record) error {
-					if failing.Load() {
-						return errBad
+				produce(t, cluster, 1, 10)
+				var log capture.Log
+				release := make(chan struct{})
+				r := startRun(t, cluster, func(cfg *member.Config) {
+					configure(cfg)
+					cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
+				}, member.Each(func(_ context.Context, record *kgo.Record) error {
+					if record.Offset == 3 {
+						<-release
 					}
 					return nil
-				})
-				wantHealth := func(want error) {
+				}))
+				defer close(release)
+				committedAt(t, r, 3)
+
+				client := r.Client()
+				admin := kadm.NewClient(client)
+				wantOffset := func(after, group string, want int64, err error) {
 					t.Helper()
-					if h := r.Health(); !h.Ready() || !errors.Is(h.Err, want) {
-						t.Errorf("the member is %v, want it ready with error %v", h, want)
+					stored, fetchErr := admin.FetchOffsets(t.Context(), group)
+					if got := stored["t"][0].At; got != want || err != nil || fetchErr != nil {
+						t.Errorf("after %s: got the offset %d and the errors %v and %v, want %d", after, got, err, fetchErr, want)
 					}
 				}
-				committedAt(t, r, 3)
-				time.Sleep(time.Minute)
-				wantHealth(nil)
-
-				if err := r.Client().CommitRecords(t.Context(), &kgo.Record{Topic: "t", Offset: 9}); err != nil {
-					t.Fatal(err)
+				wantOffset("CommitUncommittedOffsets", "g", 3, client.CommitUncommittedOffsets(t.Context()))
+				wantOffset("CommitRecords", "g", 3, client.CommitRecords(t.Context(), &kgo.Record{Topic: "t", Offset: 9}))
+				rewind := map[string]map[int32]kgo.EpochOffset{"t": {0: {Epoch: -1, Offset: 1}}}
+				client.CommitOffsetsSync(t.Context(), rewind, func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, _ *kmsg.OffsetCommitResponse, err error) {
+					wantOffset("CommitOffsetsSync", "g", 3, err)
+				})
+				var offsets kadm.Offsets
+				offsets.AddOffset("t", 0, 7, -1)
+				wantOffset("an admin commit", "other", 7, admin.CommitAllOffsets(t.Context(), "other", offsets))
+				if err := admin.CommitAllOffsets(t.Context(), "g", offsets); err == nil {
+					t.Error("an admin commit for the running group returned nil, want the coordinator's rejection")
 				}
-				wantHealth(member.ErrCommitBypassed)
-				time.Sleep(40 * time.Second)
-				stored, err := kadm.NewClient(r.Client()).FetchOffsets(t.Context(), "g")
-				if got := stored["t"][0].At; got != 3 || err != nil {
-					t.Errorf("got committed offset %d (%v), want 3", got, err)
-				}
 
-				produce(t, cluster, 1, 1) // so that the handler has finished a record
-				committedAt(t, r, 4)
-				failing.Store(true)
-				produce(t, cluster, 1, 1)
-				r.await(t, member.EventHandlerFailed)
-				wantHealth(errBad)
+				time.Sleep(10 * time.Second)
+				if got := strings.Count(log.String(), member.ErrCommitBypassed.Error()); got != 1 {
+					t.Errorf("got ErrCommitBypassed %d times in the log, want once:\n%s", got, &log)
+				}
+				if h := r.Health(); !h.Ready() || h.Err != nil {
+					t.Errorf("got the health %v, want it ready without an error", h)
+				}
 			})
 		})
 	}

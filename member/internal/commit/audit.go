@@ -3,7 +3,6 @@ package commit
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -36,34 +35,27 @@ func (w *StrayWatch) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e2e kgo.Broker
 	}
 }
 
-// audit commits again the partitions whose commit was overwritten by a stray, or by a commit that bypassed
-// the committer. That also restores the owner's token, so that the next owner does not reuse it. It checks
-// first, because a blind commit could give an old position to a recreated topic.
+// audit commits again the partitions whose commit was overwritten by a stray. That also restores the owner's token, so
+// that the next owner does not reuse it. It checks first, because a blind commit could give an old position to a
+// recreated topic.
 func (c *Committer) audit(ctx context.Context, parts []Partition) error {
 	last := c.cfg.Strays.last.Load()
-	bypassed := c.cfg.Bypasses.recent()
 	strayed := last != nil && time.Since(*last) <= strayLifetime
-	mayBeOverwritten := strayed || bypassed
-	if !mayBeOverwritten || len(parts) == 0 {
+	if !strayed || len(parts) == 0 {
 		return nil
 	}
 	var outdated []Partition
-	err := c.eachStored(ctx, parts, func(p Partition, stored request.Commit) {
+	// The error is ignored, because a stray is too unlikely to delay a release.
+	_ = c.eachStored(ctx, parts, func(p Partition, stored request.Commit) {
 		id, _ := c.client.GroupMetadata()
-		switch writer, _ := stored.Metadata.Fence(); {
-		case stored.Offset < 0:
-		case writer != id:
-			// Not passed to Correct: the member must not adopt an offset past unhandled records.
-			if bypassed {
-				outdated = append(outdated, p)
-			}
-		case p.Correct(stored.EpochOffset) || stored.Metadata.Owner() < c.owners[p]:
+		writer, _ := stored.Metadata.Fence()
+		if stored.Offset < 0 || writer != id {
+			return
+		}
+		if p.Correct(stored.EpochOffset) || stored.Metadata.Owner() < c.owners[p] {
 			outdated = append(outdated, p)
 		}
 	})
-	if err != nil && bypassed { // a stray is too unlikely to delay a release
-		return fmt.Errorf("cannot check the committed offsets: %w", err)
-	}
 	if len(outdated) == 0 {
 		return nil
 	}

@@ -44,15 +44,14 @@ func TestAnAuditRestoresOnlyWhatAStrayOverwrote(t *testing.T) {
 		want     int64
 		restored bool
 	}{
-		"nothing arrives":         {0, func(*rig) {}, 5, false},
-		"an older offset":         {0, arrives(0), 5, true},
-		"from before a seek":      {0, func(r *rig) { r.commitAt(0); arrives(5)(r) }, 0, true},
-		"from before a claim":     {0, func(r *rig) { r.commitAt(0); r.overwrite(r.part, 0, memberbytes.OffsetMetadata(r.member).WithFence(1)) }, 0, true},
-		"14 minutes late":         {14 * time.Minute, arrives(3), 5, true},
-		"too late for a stray":    {16 * time.Minute, arrives(3), 3, false},
-		"another member's":        {0, func(r *rig) { r.overwrite(r.part, 9, memberbytes.OffsetMetadata("other").WithFence(1)) }, 9, false},
-		"a recreated topic":       {0, (*rig).recreate, -1, false},
-		"the same after a bypass": {0, func(r *rig) { r.cfg.Bypasses = &BypassWatch{last: time.Now()}; r.recreate() }, -1, false},
+		"nothing arrives":      {0, func(*rig) {}, 5, false},
+		"an older offset":      {0, arrives(0), 5, true},
+		"from before a seek":   {0, func(r *rig) { r.commitAt(0); arrives(5)(r) }, 0, true},
+		"from before a claim":  {0, func(r *rig) { r.commitAt(0); r.overwrite(r.part, 0, memberbytes.OffsetMetadata(r.member).WithFence(1)) }, 0, true},
+		"14 minutes late":      {14 * time.Minute, arrives(3), 5, true},
+		"too late for a stray": {16 * time.Minute, arrives(3), 3, false},
+		"another member's":     {0, func(r *rig) { r.overwrite(r.part, 9, memberbytes.OffsetMetadata("other").WithFence(1)) }, 9, false},
+		"a recreated topic":    {0, (*rig).recreate, -1, false},
 	} {
 		withRig(t, name, func(t *testing.T, r *rig) {
 			r.cluster.ControlKey(int16(kmsg.OffsetCommit), func(kmsg.Request) (kmsg.Response, error, bool) {

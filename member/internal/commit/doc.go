@@ -6,7 +6,6 @@
 //     released, even if the request was prepared earlier.
 //   - A failed commit is retried for as long as the member owns the partition.
 //   - A delayed commit that overwrites a newer one is detected and corrected.
-//   - A commit that other code sends through the client is reported and corrected; see [BypassWatch].
 //   - With KIP-848, the offsets of quiet partitions do not expire.
 //   - Commit metadata preserves the highest fencing token of the group, and of each partition.
 //

@@ -30,8 +30,7 @@ import (
 func TestOnlyTheMembersOwnRequestsAreObserved(t *testing.T) {
 	for _, p := range []protocol{classic, kip848} {
 		inGroup(t, "", p, func(t *testing.T, g *group) {
-			var committed atomic.Pointer[kmsg.OffsetCommitRequest]
-			m := g.start(Config{Committing: committed.Store}, kgo.InstanceID("i"))
+			m := g.start(Config{}, kgo.InstanceID("i"))
 			pass(interval)
 			heartbeat := func(group, id string) kgox.GroupRequest {
 				return kgox.GroupRequest{Group: group, Heartbeat: &kmsg.ConsumerGroupHeartbeatRequest{MemberID: id}}
@@ -39,29 +38,25 @@ func TestOnlyTheMembersOwnRequestsAreObserved(t *testing.T) {
 			leave := func(id string, instance *string) kgox.GroupRequest {
 				return kgox.GroupRequest{Group: "g", Leave: &kmsg.LeaveGroupRequest{Members: []kmsg.LeaveGroupRequestMember{{MemberID: id, InstanceID: instance}}}}
 			}
-			commit := new(kmsg.OffsetCommitRequest)
 			for name, c := range map[string]struct {
 				request kgox.GroupRequest
 				want    bool
 			}{
-				"SyncGroup":                       {kgox.GroupRequest{Group: "g"}, true},
-				"SyncGroup of another group":      {kgox.GroupRequest{Group: "other"}, false},
-				"heartbeat":                       {heartbeat("g", m.id()), p == kip848},
-				"heartbeat of another member":     {heartbeat("g", "x"), false},
-				"heartbeat of another group":      {heartbeat("other", m.id()), false},
-				"LeaveGroup":                      {leave(m.id(), nil), true},
-				"LeaveGroup before version 3":     {kgox.GroupRequest{Group: "g", Leave: &kmsg.LeaveGroupRequest{MemberID: m.id()}}, true},
-				"LeaveGroup by instance ID":       {leave("", new("i")), true},
-				"LeaveGroup of another member":    {leave("x", nil), false},
-				"LeaveGroup of another instance":  {leave("", new("x")), false},
-				"OffsetCommit, which has a watch": {kgox.GroupRequest{Group: "other", Commit: commit}, false},
+				"SyncGroup":                      {kgox.GroupRequest{Group: "g"}, true},
+				"SyncGroup of another group":     {kgox.GroupRequest{Group: "other"}, false},
+				"heartbeat":                      {heartbeat("g", m.id()), p == kip848},
+				"heartbeat of another member":    {heartbeat("g", "x"), false},
+				"heartbeat of another group":     {heartbeat("other", m.id()), false},
+				"LeaveGroup":                     {leave(m.id(), nil), true},
+				"LeaveGroup before version 3":    {kgox.GroupRequest{Group: "g", Leave: &kmsg.LeaveGroupRequest{MemberID: m.id()}}, true},
+				"LeaveGroup by instance ID":      {leave("", new("i")), true},
+				"LeaveGroup of another member":   {leave("x", nil), false},
+				"LeaveGroup of another instance": {leave("", new("x")), false},
+				"OffsetCommit":                   {kgox.GroupRequest{Group: "g", Commit: new(kmsg.OffsetCommitRequest)}, false},
 			} {
 				if got := (observer{m.Session}).Claim(&c.request); got != c.want {
 					t.Errorf("%s: got claimed %t, want %t", name, got, c.want)
 				}
-			}
-			if committed.Load() != commit {
-				t.Errorf("Committing got %v, want the OffsetCommit request", committed.Load())
 			}
 		})
 	}
