@@ -98,16 +98,26 @@ func markUnsubscribed(group *Group) []Problem {
 	if consumed == nil {
 		return nil
 	}
-	lags := map[string]int64{}
 	for i := range group.Lag.Partitions {
 		row := &group.Lag.Partitions[i]
-		if row.Unsubscribed = !consumed[row.Topic]; row.Unsubscribed && row.Lag != nil && *row.Lag > 0 {
+		row.Unsubscribed = !consumed[row.Topic]
+	}
+	return unsubscribedWarnings(group, deletionAdvice)
+}
+
+// unsubscribedWarnings returns a warning for each marked topic with lag. advise returns the end of the message,
+// unless the topic may hold retries.
+func unsubscribedWarnings(group *Group, advise func(group, topic string) string) []Problem {
+	consumed := currentTopics(group)
+	lags := map[string]int64{}
+	for _, row := range group.Lag.Partitions {
+		if row.Unsubscribed && row.Lag != nil && *row.Lag > 0 {
 			lags[row.Topic] += *row.Lag
 		}
 	}
 	var warnings []Problem
 	for _, topic := range wire.SortedKeys(lags) {
-		advice := deletionAdvice + shell.OfGroup("delete-offsets", group.Group, "--topic", topic)
+		advice := advise(group.Group, topic)
 		if mayHoldRetries(topic, consumed, group.Lag) {
 			advice = pendingRetriesAdvice
 		}
@@ -133,5 +143,7 @@ func mayHoldRetries(topic string, consumed map[string]bool, lag *GroupLag) bool 
 // pendingRetriesAdvice replaces deletionAdvice, because the offsets are the group's only trace of its pending retries.
 const pendingRetriesAdvice = "; if it is a retry topic, these are failed records that still wait for their retry: keep its offsets, and run a member that consumes it"
 
-// deletionAdvice precedes the command at the end of a [CodeTopicUnsubscribed] warning.
-const deletionAdvice = "; if that is intended, preview the deletion of its offsets: groupctl "
+// deletionAdvice returns the usual end of a [CodeTopicUnsubscribed] warning.
+func deletionAdvice(group, topic string) string {
+	return "; if that is intended, preview the deletion of its offsets: groupctl " + shell.OfGroup("delete-offsets", group, "--topic", topic)
+}
