@@ -108,6 +108,6 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 	answer.ClusterID = facts.clusterID
 	answer.Data = facts.diagnose()
 	answer.missing(facts.errors()...)
-	answer.warn(withoutContraryAdvice(facts.warnings(), answer.Data)...)
+	answer.warn(facts.warnings(answer.Data)...)
 	return answer, nil
 }

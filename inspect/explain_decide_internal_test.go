@@ -184,7 +184,7 @@ func TestExplainMeasuresNoClockByARepeatedOffset(t *testing.T) {
 	}
 	f.recorder.Seen = []explain.Observation{{At: f.began, Commit: &explain.Commit{Offset: 5}}}
 	f.alignClocks(f.began.Add(time.Hour))
-	if got := f.warnings(); len(got) > 0 {
+	if got := f.warnings(f.diagnose()); len(got) > 0 {
 		t.Errorf("got the warnings %v, want none", got)
 	}
 }

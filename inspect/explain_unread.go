@@ -10,18 +10,27 @@ import (
 	"github.com/groupkit/groupkit/inspect/internal/progress"
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
+	"github.com/groupkit/groupkit/internal/shell"
 )
 
 const (
-	allowMoreTime = "allow more time (--timeout 1m)"
-	grantLog      = "grant DESCRIBE and READ on the topic " + rpc.OffsetsTopicName
-
-	stepAllowTime = "Allow more time (--timeout 1m)."
-	stepObserve   = "Observe the group for longer (--for 2m)."
+	grantLog = "grant DESCRIBE and READ on the topic " + rpc.OffsetsTopicName
 
 	// enoughHistory is the shortest period that shows repeated rebalances.
 	enoughHistory = 2 * time.Minute
 )
+
+// longerPolling and longerTimeout return flags that exceed the settings of this run.
+func (f *groupFacts) longerPolling() string { return shell.Longer("--for", enoughHistory, f.how.For) }
+func (f *groupFacts) longerTimeout() string {
+	return shell.Longer("--timeout", time.Minute, f.timeout.Round(time.Second))
+}
+
+func (f *groupFacts) allowMoreTime() string { return "allow more time (" + f.longerTimeout() + ")" }
+func (f *groupFacts) stepAllowTime() string { return "Allow more time (" + f.longerTimeout() + ")." }
+func (f *groupFacts) stepObserve() string {
+	return "Observe the group for longer (" + f.longerPolling() + ")."
+}
 
 // checkUnread returns an inconclusive check for each reason why the group's progress is not fully known.
 func (f *groupFacts) checkUnread() []explain.Check {
@@ -39,13 +48,13 @@ func (f *groupFacts) unreadLag() []explain.Check {
 	case f.how.NoLag, f.recorder.Absent, len(f.described.Data) > 0:
 		return nil
 	case failure == nil:
-		return doubtProgress(subject+"its lag was not read; "+allowMoreTime, stepAllowTime)
+		return doubtProgress(subject+"its lag was not read; "+f.allowMoreTime(), f.stepAllowTime())
 	}
 	switch failure.Code {
 	case CodeUnreachable: // its message does not name the flag
-		return doubtProgress(subject+failure.Message+"; "+allowMoreTime, stepAllowTime)
+		return doubtProgress(subject+failure.Message+"; "+f.allowMoreTime(), f.stepAllowTime())
 	case CodeTimeout:
-		return doubtProgress(subject+failure.Message, stepAllowTime)
+		return doubtProgress(subject+failure.Message, f.stepAllowTime())
 	}
 	return doubtProgress(subject+failure.Message, "Fix this error first: "+failure.Message+".")
 }
@@ -62,8 +71,8 @@ func (f *groupFacts) checkUncommitted(partitions []rpc.PartitionID) []explain.Ch
 		}
 	}
 	return slices.Concat(
-		doubtUncommitted(failed, "the lookup of new records failed; "+allowMoreTime, stepAllowTime),
-		doubtUncommitted(backdated, "the new records have old timestamps (--for 2m)", stepObserve),
+		doubtUncommitted(failed, "the lookup of new records failed; "+f.allowMoreTime(), f.stepAllowTime()),
+		doubtUncommitted(backdated, "the new records have old timestamps ("+f.longerPolling()+")", f.stepObserve()),
 	)
 }
 
@@ -94,9 +103,9 @@ func (f *groupFacts) unreadRecords() []explain.Check {
 	if len(partitions) == 0 {
 		return nil
 	}
-	text := fmt.Sprintf("whether a record or only a transaction marker waits in %s: grant READ on the topic if that is missing, or %s", namePartitions(partitions), allowMoreTime)
+	text := fmt.Sprintf("whether a record or only a transaction marker waits in %s: grant READ on the topic if that is missing, or %s", namePartitions(partitions), f.allowMoreTime())
 	if slices.ContainsFunc(f.described.Warnings, func(p Problem) bool { return p.Code == CodeTimeout }) {
-		return doubtProgress(text, stepAllowTime)
+		return doubtProgress(text, f.stepAllowTime())
 	}
 	return doubtProgress(text, fmt.Sprintf("Grant READ on the topic %q, if that is missing.", partitions[0].Topic))
 }
@@ -126,7 +135,7 @@ func (f *groupFacts) unreadPast() []explain.Check {
 	case CodeLogTruncated, CodeRecordUnreadable: // the latest entries were read
 		from = cmp.Or(f.commits.from, from)
 	case CodeTimeout, CodeUnreachable:
-		remedy = ", or " + allowMoreTime
+		remedy = ", or " + f.allowMoreTime()
 	case CodeNotAuthorized:
 		remedy = ", or " + grantLog
 	}
@@ -134,8 +143,8 @@ func (f *groupFacts) unreadPast() []explain.Check {
 	if seen.Round(defaultRecording) >= enoughHistory { // the last poll precedes the end of Explaining.For
 		return nil
 	}
-	text := fmt.Sprintf("the group's progress before the last %s: observe it for longer (--for 2m)%s", seen.Round(time.Second), remedy)
-	return doubtProgress(text, stepObserve)
+	text := fmt.Sprintf("the group's progress before the last %s: observe it for longer (%s)%s", seen.Round(time.Second), f.longerPolling(), remedy)
+	return doubtProgress(text, f.stepObserve())
 }
 
 func isBacklogged(row PartitionLag) bool {

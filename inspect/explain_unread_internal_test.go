@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -154,6 +155,7 @@ func TestExplainGivesEachUncommittedPartitionItsOwnReason(t *testing.T) {
 }
 
 func TestExplainSuggestsNoFlagThatWasGiven(t *testing.T) {
+	suggestedFlag := regexp.MustCompile(`\(--(for|timeout) \w+\)`)
 	for _, test := range []struct {
 		polling, timeout time.Duration
 		want             []string
@@ -164,6 +166,7 @@ func TestExplainSuggestsNoFlagThatWasGiven(t *testing.T) {
 	} {
 		f := factsOf("classic", ownerOf("a", "orders", 0, 1))
 		f.how.For, f.timeout = test.polling, test.timeout
+		f.period.To = f.began.Add(test.polling - time.Second/2)
 		f.recorder.Seen = f.recorder.Seen[:1] // the other polls failed
 		f.described.Data = nil
 		d := f.diagnose()

@@ -36,7 +36,7 @@ func describeHealthy(h *history, ordinary *finding, routine []*rebalance, depart
 		verdict.Sure = Possible
 		if w.completing() == 0 && w.preparing() > 0 && w.longestQuiet < h.limits.Slow && len(w.members) > 1 {
 			verdict.Says = "Members are joining one after another, and the group is waiting for them."
-			verdict.Do = adviceAwaitDeployment
+			verdict.Do = h.advise(adviceAwaitDeployment)
 			return
 		}
 		verdict.Cause = Unexplained
@@ -54,17 +54,17 @@ func describeHealthy(h *history, ordinary *finding, routine []*rebalance, depart
 	case state == "Empty" && len(routine) == 0:
 		verdict.Cause = Empty
 		verdict.Says = "The group has no members."
-		verdict.Do = adviceStartMembers
+		verdict.Do = h.advise(adviceStartMembers)
 	case len(h.rebalances) == 0 && len(h.polls)+len(h.commits) == 0 && !h.isLogged && !h.isReported:
 		verdict.Cause, verdict.Sure = Unexplained, Possible
 		verdict.Says = "There are no observations of the group."
-		verdict.Do = adviceAllowLog
+		verdict.Do = h.advise(adviceAllowLog)
 	case len(h.rebalances) == 0 && len(h.waits) > 0:
 		verdict.Says = "The group completed a rebalance that was already in progress."
 	case len(h.rebalances) == 0 && !h.isLogged && !h.isReported && polled < pollInterval:
 		verdict.Sure = Possible
 		verdict.Says = "The group was polled only once, so it is unknown whether it rebalances."
-		verdict.Do = adviceAllowLog
+		verdict.Do = h.advise(adviceAllowLog)
 	case len(h.rebalances) == 0:
 		if h.isLogged || h.isReported {
 			polled = h.all[len(h.all)-1].At.Sub(h.all[0].At)
@@ -80,7 +80,7 @@ func describeHealthy(h *history, ordinary *finding, routine []*rebalance, depart
 	if n := len(h.polls); verdict.Cause == Fine && n > 0 && !h.polls[n-1].Look.Settled() {
 		verdict.Sure = Possible
 		verdict.Says += " It was still rebalancing at the end."
-		verdict.Do = adviceWatch
+		verdict.Do = h.advise(adviceWatch)
 	}
 }
 

@@ -102,7 +102,7 @@ func stateCases() []progressCase {
 		{"a topic was dropped long ago", leftover, healthy, Certain, doNothing},
 		{"a short history hides when", append(slices.Clone(leftover), cutShort), healthy, Possible, "stopped consuming orders-0"},
 		{"no members in a short history", []Observation{polled(600, "Empty"), cutShort}, []Cause{Empty}, Possible, "assign partitions themselves"},
-		{"the members left, and the lag is unknown", emptied, []Cause{Empty}, Certain, adviceCheckStopped},
+		{"the members left, and the lag is unknown", emptied, []Cause{Empty}, Certain, "Check whether its members were stopped on purpose"},
 		{"a lag of 1", lastRecords, stalled, Possible, adviceCheckLastOffset},
 	}
 }
@@ -150,7 +150,7 @@ func TestStatesQualifyAHarmlessVerdict(t *testing.T) {
 		logged(0, 1, a), logged(10, 2, member("a-1"), tool), logged(12, 3, a), polled(600, "Stable", a),
 		{At: at(600), Source: SourcePoll, Offsets: &OffsetHistory{Topic: "orders", LagUnknown: true}},
 	}, Limits{}).Verdicts[0]
-	if got.Cause != LiveReset || got.Sure != Certain || !strings.HasPrefix(got.Do, adviceWatch) {
+	if got.Cause != LiveReset || got.Sure != Certain || !strings.HasPrefix(got.Do, "Observe the group for longer (--for ") {
 		t.Errorf("got %+v, want a certain %s, and first the advice to check again", got, LiveReset)
 	}
 }
