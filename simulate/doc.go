@@ -125,8 +125,7 @@
 // member.StaleToken, as the manual says, and the retry must get a higher token.
 //
 // With "delete" in FAULTS all members are stopped occasionally, the group is deleted, and its offsets are restored
-// without their metadata. The fencing tokens of partition owners must still increase, and so must those of leaders,
-// unless the group has KIP-848 members.
+// without their metadata. The fencing tokens of partition owners must still increase, and so must those of leaders.
 //
 // With wrong clocks, a leader's token may fall only if no commit stores the previous one, and a leader was elected
 // to which no member reported the base of the previous generation. The output counts these tokens as "excused".

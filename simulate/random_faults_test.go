@@ -247,9 +247,6 @@ func (w *randomRun) deleteGroup() {
 	}
 	w.t.Logf("the group was deleted")
 	w.deleted++
-	if w.mixed { // KIP-848 members may store their epochs first, from which a leader without partitions continues
-		w.c.tokens.forget("g")
-	}
 	for _, p := range stopped {
 		w.start(p.processConfig)
 	}

@@ -36,12 +36,6 @@ func (k *termTokens) observe(e exchange) {
 	}
 }
 
-func (k *termTokens) forget(group string) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	delete(k.latest, group)
-}
-
 func reportsLatestBase(joined *kmsg.JoinGroupResponse) bool {
 	return slices.ContainsFunc(joined.Members, func(m kmsg.JoinGroupResponseMember) bool {
 		var subscription kmsg.ConsumerMemberMetadata

@@ -103,8 +103,6 @@ func TestNoRecordOfARecreatedTopicIsSkipped(t *testing.T) {
 		stateful, protocol := seed%2 == 1, []member.GroupProtocol{member.ClassicProtocol, member.ConsumerProtocol}[seed/2%2]
 		t.Run(fmt.Sprintf("seed %d, stateful %t, %s", seed, stateful, protocol), func(t *testing.T) {
 			simulate(t, Setup{Seed: seed, Topics: map[string]int32{"t": partitions}}, func(t *T, c *Cluster) {
-				// Stored tokens are deleted with the topic. A leader without partitions must then announce its new base.
-				c.staysClassic = true
 				random := rand.New(rand.NewPCG(seed, 0))
 				l := &topicLedger{handled: map[topicPlace]map[int64]bool{}, next: map[topicPlace]int64{}, topics: map[string][16]byte{}}
 				if protocol == member.ConsumerProtocol {

@@ -4,10 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/testutil/capture"
@@ -21,6 +24,20 @@ func recordBases(bases *capture.Events[int64]) member.HooksConfig {
 		<-ctx.Done()
 		return nil
 	}}
+}
+
+// storeFastToken commits an offset with the token of a leader whose clock was a year ahead, so that the clocks of all
+// later leaders are behind. It returns the token.
+func storeFastToken(t *T, c *Cluster) int64 {
+	token := time.Now().AddDate(1, 0, 0).UnixMilli()
+	var offsets kadm.Offsets
+	offsets.Add(kadm.Offset{Topic: "t", LeaderEpoch: -1, Metadata: fmt.Sprint("gone groupkit.fence=", token)})
+	admin := kadm.NewClient(c.Host("fast").Client(kgo.MaxVersions(kversion.V4_0_0())))
+	defer admin.Close()
+	if err := admin.CommitAllOffsets(t.Context(), "g", offsets); err != nil {
+		t.Fatal(err)
+	}
+	return token
 }
 
 func TestTokenBaseRisesWhenTheGroupIsDeleted(t *testing.T) {
@@ -60,6 +77,7 @@ func TestTokenBaseRisesWhenTheGroupIsDeleted(t *testing.T) {
 // Hooks store no token, so only announcements keep their tokens independent of clocks.
 func TestTokenBaseReachesALeaderThatHasJustJoined(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
+		fast := storeFastToken(t, c)
 		var bases capture.Events[int64]
 		hosts := map[*Hooked]*Host{}
 		join := func() *Hooked {
@@ -79,8 +97,8 @@ func TestTokenBaseReachesALeaderThatHasJustJoined(t *testing.T) {
 			isNew = newcomer.Leading()
 			leader, follower = follower, newcomer
 		}
-		if all := bases.All(); len(all) < 2 || slices.Min(all) != slices.Max(all) {
-			t.Errorf("got the bases %v, want several equal ones", all)
+		if all := bases.All(); len(all) < 2 || slices.Min(all) < fast { // Cluster.tokens has checked their order
+			t.Errorf("got the bases %v, want several from %d on", all, fast)
 		}
 	})
 }
@@ -130,10 +148,10 @@ func TestTokenBaseOfADeletedGroupIsNotReused(t *testing.T) {
 	})
 }
 
-// The first leader has no partitions, so it cannot store the base that it took from its clock.
+// The first leader has no partitions, so it cannot store its token.
 func TestTokenBaseIsStoredByFollowers(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
-		c.Produce("t", time.Second)
+		fast := storeFastToken(t, c)
 		var bases capture.Events[int64]
 		leader := c.Host("leader").Hook(recordBases(&bases))
 		time.Sleep(time.Minute)
@@ -145,8 +163,37 @@ func TestTokenBaseIsStoredByFollowers(t *testing.T) {
 		time.Sleep(time.Minute)
 		c.Host("restarted").Hook(recordBases(&bases))
 		time.Sleep(time.Minute)
-		if all := bases.All(); len(all) != 2 || all[1]-all[0] > 10 {
-			t.Errorf("got the bases %v, want the second to be a token of the first", all)
+		if all := bases.All(); len(all) != 2 || all[0] != fast { // Cluster.tokens has checked their order
+			t.Errorf("got the bases %v, want two, from %d on", all, fast)
+		}
+	})
+}
+
+// All clocks are behind, most leaders have no partition, and no record arrives that would make its owner commit.
+func TestTokenBaseSurvivesRestartsOfAnIdleGroup(t *testing.T) {
+	simulate(t, Setup{Topics: map[string]int32{"t": 1}}, func(t *T, c *Cluster) {
+		storeFastToken(t, c)
+		var bases capture.Events[int64]
+		const restarts = 4
+		for restart := range restarts {
+			var members []*Member
+			for _, name := range []string{"z", "y", "x", "a"} {
+				members = append(members, c.Host(fmt.Sprint(name, restart)).Join(member.Config{HooksConfig: recordBases(&bases)}, nil))
+				time.Sleep(200 * time.Millisecond)
+			}
+			time.Sleep(20 * time.Second)
+			if first := members[0]; !first.Leading() || first.Health().Owned > 0 {
+				t.Fatalf("got the first member %s and %s, want a leader without partitions", first.State(), first.Health())
+			}
+			var stopping sync.WaitGroup
+			for _, m := range members {
+				stopping.Go(func() { shut(t, m) })
+			}
+			stopping.Wait()
+			time.Sleep(time.Minute)
+		}
+		if got := len(bases.All()); got != restarts { // Cluster.tokens has checked their order
+			t.Errorf("got %d terms, want %d", got, restarts)
 		}
 	})
 }

@@ -63,6 +63,7 @@ type process struct {
 	warnings  capture.Log
 	led       capture.Events[*leadership.Term]
 	ends      capture.Events[termEnd]
+	tokens    fakeTokenStore
 	evictions capture.Events[error] // reported to the Owner
 }
 
@@ -117,14 +118,13 @@ func (p *process) addOwner() *Owner {
 	ready := make(chan struct{})
 	close(ready)
 	p.config.Owner = &Owner{
-		Channel:    channel.New(channel.Config{}),
-		Leaving:    func() bool { return false },
-		Ready:      ready,
-		Evicted:    p.evictions.Add,
-		Rejected:   func(error) {},
-		Assigned:   func([]byte, []assign.TopicPartitions, memberbytes.AssignmentNote) {},
-		RaiseToken: func(int64) {},
-		StoreToken: func(*leadership.Term, func() (int32, []assign.TopicPartitions), func()) func() { return nil },
+		Channel:  channel.New(channel.Config{}),
+		Leaving:  func() bool { return false },
+		Ready:    ready,
+		Evicted:  p.evictions.Add,
+		Rejected: func(error) {},
+		Assigned: func([]byte, []assign.TopicPartitions, memberbytes.AssignmentNote) {},
+		Tokens:   func() TokenStore { return &p.tokens },
 	}
 	return p.config.Owner
 }

@@ -9,11 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/testutil/capture"
-	"github.com/groupkit/groupkit/internal/testutil/scripted"
 	"github.com/groupkit/groupkit/member/internal/events"
-	"github.com/groupkit/groupkit/member/internal/leadership"
 	"github.com/groupkit/groupkit/member/internal/lease"
 )
 
@@ -26,15 +23,6 @@ func (p *process) wantTerms(count int, generation int32) {
 	}
 	if got := capture.Last(led).Info().Generation; got != generation {
 		p.t.Errorf("got the generation %d, want %d", got, generation)
-	}
-}
-
-// wantToken checks that one term has begun, and its token.
-func (p *process) wantToken(want int64) {
-	p.t.Helper()
-	p.wantTerms(1, 1)
-	if got := capture.Last(p.led.All()).Token(); got != want {
-		p.t.Errorf("got the token %d, want %d", got, want)
 	}
 }
 
@@ -154,129 +142,4 @@ func TestTermThatExpiredIsFollowedByARebalance(t *testing.T) {
 			}
 		})
 	}
-}
-
-// storeToken gives the group a commit with a fencing token.
-func (p *process) storeToken(writer, token string) {
-	commit := kmsg.OffsetFetchResponseGroupTopicPartition{Metadata: new(writer + " groupkit.fence=" + token)}
-	scripted.Edit(p.Coordinator, func(_ *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) {
-		resp.Groups[0].Topics = []kmsg.OffsetFetchResponseGroupTopic{{Topic: "t", Partitions: []kmsg.OffsetFetchResponseGroupTopicPartition{commit}}}
-	})
-}
-
-func TestTokenIsRaisedOnlyIfTheGroupWasReplaced(t *testing.T) {
-	for name, c := range map[string]struct {
-		writer, stored string
-		want           int64
-		describes      int
-	}{
-		"own commit":              {"m1", "1", 1, 0},
-		"restarted static member": {"restarted", "1", 1, 1},
-		"former member":           {"gone", "1", 2, 1},
-		"future generation":       {"m1", "57", 58, 0},
-	} {
-		runProcess(t, name, func(t *testing.T, p *process) {
-			p.storeToken(c.writer, c.stored)
-			p.describe(stableWith(groupkitMember("m1"), groupkitMember("restarted")))
-			p.start()
-			p.wantToken(c.want)
-			if got := len(p.Arrivals(kmsg.DescribeGroups)); got != c.describes {
-				t.Errorf("got %d DescribeGroups requests, want %d", got, c.describes)
-			}
-		})
-	}
-}
-
-func TestTokenMustBeConfirmedBeforeTheTermBegins(t *testing.T) {
-	for name, obstruct := range map[string]func(*process){
-		"offsets unavailable": func(p *process) { p.Reply(kmsg.OffsetFetch, reply{}, reply{Err: kerr.UnstableOffsetCommit}) },
-		"members unavailable": func(p *process) { p.Reply(kmsg.DescribeGroups, reply{Err: kerr.UnknownServerError}) },
-		"member not listed":   func(p *process) { p.describe(stableWith()) },
-		"generation outdated": func(p *process) { p.Reply(kmsg.Heartbeat, reply{Err: kerr.IllegalGeneration}) },
-	} {
-		runProcess(t, name, func(t *testing.T, p *process) {
-			p.storeToken("gone", "1")
-			p.describe(stableWith(groupkitMember("m1")))
-			obstruct(p)
-			p.start()
-			pass(slow)
-			p.Reply(kmsg.OffsetFetch)
-			p.Reply(kmsg.DescribeGroups)
-			p.Reply(kmsg.Heartbeat)
-			p.describe(stableWith(groupkitMember("m1")))
-			pass(heartbeat)
-			p.wantEvents(events.Leading, slow+heartbeat/10)
-			p.wantToken(2)
-		})
-	}
-}
-
-func TestTokenFailureIsReportedWhileItLasts(t *testing.T) {
-	inProcess(t, func(t *testing.T, p *process) {
-		p.storeToken("m1", "1")
-		p.Reply(kmsg.OffsetFetch, reply{}, reply{Err: kerr.UnstableOffsetCommit, Delay: heartbeat / 2})
-		p.start()
-		pass(2 * time.Minute)
-		wantError(t, p.events.Faults().Err(), "fencing token")
-		p.Reply(kmsg.OffsetFetch, reply{Err: kerr.GroupAuthorizationFailed}) // the token stays the generation
-		pass(heartbeat)
-		wantError(t, p.events.Faults().Err(), "")
-		p.wantToken(1)
-	})
-}
-
-func TestTokenRequestGetsMoreTimeOnASlowCoordinator(t *testing.T) {
-	inProcess(t, func(t *testing.T, p *process) {
-		p.Reply(kmsg.OffsetFetch, reply{}, reply{Delay: sessionTimeout/3 + time.Second})
-		p.start()
-		pass(2 * sessionTimeout)
-		p.wantFirstTerm()
-		if got := len(p.Arrivals(kmsg.OffsetFetch)); got != 3 {
-			t.Errorf("got %d OffsetFetch requests, want 1 for the base and 2 for the token", got)
-		}
-	})
-}
-
-func TestTokenIsStoredBeforeTheTermBegins(t *testing.T) {
-	inProcess(t, func(t *testing.T, p *process) {
-		var generations capture.Events[int32]
-		p.addOwner().StoreToken = func(term *leadership.Term, owned func() (int32, []assign.TopicPartitions), blocked func()) func() {
-			record := func() {
-				generation, _ := owned()
-				generations.Add(generation)
-			}
-			record()
-			blocked()
-			time.Sleep(slow)
-			return func() {
-				<-term.Resigned()
-				record()
-			}
-		}
-		p.start()
-		p.rejoin()
-		p.wantEvents(events.Joining, 0, 0) // kgo does not wait for a blocked store
-		pass(slow)
-		p.wantEvents(events.Leading, slow)
-		p.Stop()
-		wantEqual(t, "the generations to commit in", generations.All(), []int32{1, -1})
-	})
-}
-
-func TestTokenIsNotRaisedForAMemberOfALaterRebalance(t *testing.T) {
-	inProcess(t, func(t *testing.T, p *process) {
-		p.storeToken("m1", "1")
-		p.describe(stableWith(groupkitMember("m1")))
-		p.Reply(kmsg.OffsetFetch, reply{}, reply{Err: kerr.UnstableOffsetCommit})
-		p.start()
-		pass(heartbeat)
-		scripted.Edit(p.Coordinator, func(_ *kmsg.JoinGroupRequest, resp *kmsg.JoinGroupResponse) {
-			resp.Members = append(resp.Members, joinedMember{MemberID: "brief", ProtocolMetadata: otherClient("").ProtocolMetadata})
-		})
-		p.rejoin()
-		p.storeToken("brief", "2")
-		p.Reply(kmsg.OffsetFetch)
-		pass(heartbeat)
-		p.wantToken(1)
-	})
 }

@@ -74,7 +74,7 @@ func TestNothingIsCommittedForAReleasedPartitionOrADeletedTopic(t *testing.T) {
 		"audit":   func(r *rig) { r.stray(); r.part.SetCommitted(kgo.EpochOffset{Offset: 4}); r.final() },
 		"renewal": func(r *rig) { r.tracker().UseConsumerProtocol(); r.final() },
 		"claim":   func(r *rig) { _, _ = r.Claim(r.t.Context(), r.part) },
-		"token":   func(r *rig) { r.recommitOne(r.t.Context()) },
+		"token":   func(r *rig) { r.StoreTokenSoon(); r.storeDueToken(r.t.Context(), r.cfg.Partitions()) },
 	} {
 		for _, state := range []string{"owned", "released", "deleted"} {
 			withRig(t, path+"/"+state, func(t *testing.T, r *rig) {

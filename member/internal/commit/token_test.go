@@ -2,6 +2,7 @@ package commit
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -69,9 +70,10 @@ func TestACommitPreservesTheStoredTokens(t *testing.T) {
 	withRig(t, "when a term's token is stored after a failed read", func(t *testing.T, r *rig) {
 		r.overwrite(r.part, 0, metadata)
 		r.part.SetCommitted(kgo.EpochOffset{})
-		retry := r.StoreToken(r.term(50), r.plan(), nil)
+		r.StoreToken(r.term(50), r.plan(), nil)
 		time.AfterFunc(2*time.Minute, r.reject(kmsg.OffsetFetch, kerr.CoordinatorLoadInProgress, -1).Remove)
-		retry()
+		r.start()
+		time.Sleep(3 * time.Minute)
 		r.wantBound(r.part, 0, 90)
 		if got := memberbytes.OffsetMetadata(r.stored(r.part).Metadata).Owner(); got != 7 {
 			t.Errorf("got the owner's token %d, want 7", got)
@@ -102,30 +104,20 @@ func (r *rig) plan(partitions ...int32) func() (int32, []assign.TopicPartitions)
 }
 
 func TestATermsTokenIsStoredWithoutMovingAnOffset(t *testing.T) {
-	for name, c := range map[string]struct {
-		raised   int64 // above the generation
-		failures int
-		want     int64 // above the generation
-	}{
-		"the generation":    {0, 0, 0},
-		"a raised token":    {50, 0, 51},
-		"after a rebalance": {50, 2, 51},
-	} {
+	for name, failures := range map[string]int{"at once": 0, "after a rebalance": 2} {
 		withRig(t, name, func(t *testing.T, r *rig) {
 			r.overwrite(r.other, 0, memberbytes.OffsetMetadata("earlier").WithOwner(7))
-			if c.failures > 0 {
-				r.reject(kmsg.OffsetCommit, kerr.RebalanceInProgress, c.failures)
+			if failures > 0 {
+				r.reject(kmsg.OffsetCommit, kerr.RebalanceInProgress, failures)
 			}
-			if retry := r.StoreToken(r.term(int64(r.generation)+c.raised), r.plan(0, 1), nil); retry != nil {
-				t.Error("got a retry, want the token stored")
-			}
-			r.wantBound(r.other, 0, int64(r.generation)+c.want)
+			r.StoreToken(r.term(50), r.plan(0, 1), nil)
+			r.wantBound(r.other, 0, 50)
 			r.wantStored(r.part, -1)
 			if got := memberbytes.OffsetMetadata(r.stored(r.other).Metadata).Owner(); got != 7 {
 				t.Errorf("got the owner's token %d, want 7", got)
 			}
 			r.commitAt(1)
-			r.wantBound(r.part, 1, int64(r.generation)+c.want)
+			r.wantBound(r.part, 1, 50)
 		})
 	}
 }
@@ -152,16 +144,42 @@ func TestATokenThatCannotBeStoredYetIsStoredDuringItsTerm(t *testing.T) {
 			r.final()
 			c.event(r)
 			began := time.Now()
-			retry := r.StoreToken(r.term(50), r.plan(c.partitions...), nil)
-			if took := time.Since(began); retry == nil || took != c.delay {
-				t.Fatalf("got a retry: %t after %s, want one after %s", retry != nil, took, c.delay)
+			r.StoreToken(r.term(50), r.plan(c.partitions...), nil)
+			if took := time.Since(began); took != c.delay {
+				t.Fatalf("the term was delayed by %s, want %s", took, c.delay)
 			}
-			r.other.moveTo(9)
-			retry()
-			r.wantBound(r.other, 0, 51)
+			r.start()
+			time.Sleep(4 * time.Minute)
+			r.wantBound(r.other, 0, 50)
 			r.wantStored(r.part, -1)
-			if took := time.Since(began); took > 3*time.Minute {
-				t.Errorf("the retry returned after %s, want it to end with its success", took)
+		})
+	}
+}
+
+func TestDueTokenNeverCreatesOrMovesAnOffset(t *testing.T) {
+	for name, c := range map[string]struct {
+		change        func(*rig)
+		offset, bound int64
+		commits       int32
+	}{
+		"unchanged": {func(*rig) {}, 5, 50, 1},
+		"moved":     {func(r *rig) { r.overwrite(r.part, 9, "") }, 9, 0, 0},
+		"rewound":   {func(r *rig) { r.overwrite(r.part, 2, "") }, 2, 0, 0},
+		"deleted":   {(*rig).recreate, -1, 0, 0},
+	} {
+		withRig(t, name, func(t *testing.T, r *rig) {
+			r.commitAt(5)
+			c.change(r)
+			var commits atomic.Int32
+			r.cfg.Annotate = func(*kmsg.OffsetCommitRequest) { commits.Add(1) }
+			r.start()
+			r.RaiseToken(50)
+			r.StoreTokenSoon()
+			r.wantBound(r.part, c.offset, c.bound)
+			time.Sleep(time.Minute)
+			r.wantStored(r.other, -1)
+			if got := commits.Load(); got != c.commits {
+				t.Errorf("got %d commits, want %d", got, c.commits)
 			}
 		})
 	}
@@ -177,6 +195,6 @@ func TestStoreTokenWaitsForACommitInFlight(t *testing.T) {
 		synctest.Wait()
 		r.overwrite(r.part, 2, memberbytes.OffsetMetadata(r.member).WithFence(int64(r.generation)))
 		r.requestMu.Unlock()
-		r.wantBound(r.part, 2, 51)
+		r.wantBound(r.part, 2, 50)
 	})
 }

@@ -28,7 +28,6 @@ type process struct {
 	running    sync.WaitGroup
 	crashed    atomic.Bool
 	delayJoins atomic.Bool
-	terms      atomic.Int32 // as the leader
 
 	created        time.Time
 	hasRetryTopics bool
@@ -39,8 +38,8 @@ type process struct {
 	snapshots []snapshotRequest
 }
 
-// A snapshotRequest is the first request of a round, as it has arrived at the coordinator. A new leader
-// sends the same request for its fencing token, and a member with retry topics once a minute to find former ones.
+// A snapshotRequest is the first request of a round, as it has arrived at the coordinator. A member with
+// retry topics sends the same request once a minute, to find former ones.
 type snapshotRequest struct {
 	at       time.Time
 	ownsWork bool // the member has queued records that the job owes
@@ -52,11 +51,6 @@ func (w *world) newProcess(configure func(*member.Config)) *process {
 	p.link.SetLatency(w.job.Latency, w.job.Latency)
 	cfg := w.config()
 	cfg.Client = append(cfg.Client, kgo.Dialer(p.link.Dial))
-	cfg.OnEvent = func(e member.Event) {
-		if e.Kind == member.EventElected {
-			p.terms.Add(1)
-		}
-	}
 	if configure != nil {
 		configure(&cfg)
 	}
@@ -274,7 +268,7 @@ func (p *process) checkRequests(whileListing int) {
 			previous = s.at
 		}
 	}
-	if allowed := int(p.terms.Load()) + p.retryTopicSearches(); early > allowed {
+	if allowed := p.retryTopicSearches(); early > allowed {
 		p.w.t.Errorf("got %d rounds of requests within a second of another, want at most %d", early, allowed)
 	}
 	// A round may have been ordered just before each rebalance.

@@ -283,7 +283,7 @@ func TestCaughtUpSendsNothingWithoutACall(t *testing.T) {
 			time.Sleep(time.Minute)
 			p.mu.Lock()
 			defer p.mu.Unlock()
-			if got := len(p.snapshots) - int(p.terms.Load()); got != want {
+			if got := len(p.snapshots); got != want {
 				t.Errorf("got %d rounds of requests, want %d", got, want)
 			}
 		}

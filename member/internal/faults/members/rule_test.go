@@ -142,6 +142,7 @@ var parts = []struct {
 		s.failRequestsLater(kmsg.EndTxn)
 	}},
 	{"fencing token", alsoHooks, onlyError, "fencing token", func(s *scene) {
+		s.cfg.Lead = func(context.Context, member.Term) error { return member.ErrTermDone }
 		s.Fake().ControlKey(kmsg.OffsetFetch.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
 			s.Fake().KeepControl()
 			allTopics := req.(*kmsg.OffsetFetchRequest).Groups[0].Topics == nil
