@@ -51,12 +51,11 @@ func TestProbesOfABlockedMemberByDefault(t *testing.T) {
 			run(t, 1, func(w *world) {
 				w.produce(10)
 				m := w.start(member.Config{OnStall: member.StallLeave, StartTimeout: time.Minute}, afterTheFirst(handle))
-				time.Sleep(290 * time.Second)
+				time.Sleep(310 * time.Second)
 				w.wantProbes(m, true, true)
-				time.Sleep(20 * time.Second)
-				w.wantProbes(m, false, true)
-				m.PauseAll()
-				w.wantProbes(m, true, true)
+				if m.Health().Err == nil {
+					w.Error("got no error in the health, want the blocked partition's")
+				}
 			})
 		})
 	}

@@ -151,7 +151,11 @@ func TestABlockedPartitionIsReported(t *testing.T) {
 				check(early, max(min(test.lag, 0), test.lag-3))
 				kafka.Produce("t", "2", "3", "4")
 				time.Sleep(2 * time.Minute)
-				check(member.HealthStalled, test.lag)
+				late := member.HealthStalled
+				if test.want == member.BlockedByTransaction { // another producer is at fault
+					late = member.HealthWorking
+				}
+				check(late, test.lag)
 
 				fix(m)
 				time.Sleep(time.Minute)

@@ -3,17 +3,18 @@
 groups:
   - name: groupkit-members
     rules:
-      # A blocked partition makes its member unready too, and has an alert of its own.
+      # A blocked partition can make its member unready too, and has an alert of its own.
       - alert: MemberNotReady
-        expr: groupkit_ready == 0 unless ignoring (topic, partition, cause) groupkit_handler_blocked_seconds > 240
+        expr: groupkit_ready == 0 unless ignoring (topic, partition, cause) groupkit_handler_blocked_seconds{cause!="transaction"} > 240
         for: 5m
         labels:
           severity: page
         annotations:
           summary: A member of group {{ $labels.group }} is not ready. Its log, Health().Err or the error from Run gives the cause.
 
+      # By default, brokers let a producer's transaction last for 15 minutes.
       - alert: MemberPartitionBlocked
-        expr: groupkit_handler_blocked_seconds > 300
+        expr: groupkit_handler_blocked_seconds{cause!="transaction"} > 300 or groupkit_handler_blocked_seconds > 900
         labels:
           severity: page
         annotations:

@@ -212,6 +212,15 @@ func TestAlertsFireForStuckMembersOnly(t *testing.T) {
 				s.t.Fatal(err)
 			}
 		}, nil},
+		{"transaction lasts 14 minutes", func(s *scene) {
+			s.cfg.StallTimeout = time.Minute
+			producer := s.openTransaction()
+			time.AfterFunc(14*time.Minute, func() {
+				if err := producer.EndTransaction(s.t.Context(), kgo.TryCommit); err != nil {
+					s.t.Error(err)
+				}
+			})
+		}, nil},
 		{"assignor fails briefly", func(s *scene) { s.failAssignor(2 * time.Minute) }, nil},
 		{"Lead keeps running", func(s *scene) { s.failLead(0) }, nil},
 		{"Lead fails briefly", func(s *scene) { s.failLead(2 * time.Minute) }, nil},

@@ -2,6 +2,7 @@ package blocked
 
 import (
 	"errors"
+	"math"
 	"strings"
 	"testing"
 	"time"
@@ -87,9 +88,9 @@ func TestProgressRule(t *testing.T) {
 		{name: "leader down", leaderDown: true,
 			want: ByFetch, says: "lag is unknown", known: 30, unready: 45, queries: 11},
 		{name: "open transaction", change: func(f *Facts, s int) { f.End, f.LastWire = 20, TimedError{errDown, second(s)} }, openAt: 10,
-			want: ByTransaction, says: "since offset 10", known: 15, unready: 30, queries: 6},
+			want: ByTransaction, says: "since offset 10", known: 15, unready: math.MaxInt, queries: 6},
 		{name: "open transaction after aborted records", change: func(f *Facts, _ int) { f.End = 20 }, openAt: 15,
-			want: ByTransaction, says: "since offset 15", known: 15, unready: 30, queries: 6},
+			want: ByTransaction, says: "since offset 15", known: 15, unready: math.MaxInt, queries: 6},
 
 		{name: "stopped", change: func(f *Facts, _ int) { f.Stopped = errDown }, want: ByStop, says: "down", queries: 6},
 		{name: "write rejected", change: func(f *Facts, _ int) { f.Refused = errDown }, want: ByWrite, says: "down", queries: 6},

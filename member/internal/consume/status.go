@@ -48,7 +48,9 @@ func (co *Consumer) fetchFacts(p *partition, running bool) blocked.Facts {
 // Starting reports whether the member is unready because its handler, open function or Start has yet to succeed,
 // and their error, if any.
 func (co *Consumer) Starting() (unready bool, err error) {
-	isRetrying := func() bool { return slices.ContainsFunc(co.list(), (*partition).isRetrying) }
+	isRetrying := func() bool {
+		return slices.ContainsFunc(co.list(), func(p *partition) bool { return p.judgesRelease() && p.isRetrying() })
+	}
 	if err := co.probation.err(isRetrying); err != nil {
 		return true, err
 	}
