@@ -75,7 +75,7 @@ func TestAdoptionNeedsPendingRetriesOfTheGroup(t *testing.T) {
 				}[kind])
 			}
 			f.leaveBehind(c.topic, c.partition, c.committed, records...)
-			time.Sleep(checkInterval)
+			time.Sleep(checkInterval + turnInterval)
 			if got := slices.Contains(f.client.GetConsumeTopics(), c.topic); got != c.want {
 				t.Fatalf("got the topic consumed: %t, want %t", got, c.want)
 			}

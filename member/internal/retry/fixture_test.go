@@ -54,6 +54,8 @@ func (f *fixture) start(cfg *Config, opts ...kgo.Opt) {
 	f.Writer = NewWriter(*cfg, channel.For(client, settings), emitter, slog.New(slog.NewTextHandler(&f.log, nil)))
 	var running sync.WaitGroup
 	running.Go(func() { f.Run(f.t.Context()) })
+	ownsAll := Consumer{Consumes: func(kgox.TopicPartition) bool { return true }, IsStateful: func() bool { return false }}
+	running.Go(func() { f.AdoptOrphans(f.t.Context(), ownsAll) })
 	f.t.Cleanup(running.Wait)
 	time.Sleep(2 * time.Second)
 }

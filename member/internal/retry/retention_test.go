@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
@@ -103,7 +104,7 @@ func TestRetentionIsCheckedBeforeAWrite(t *testing.T) {
 		}
 		f.wantUnsafe("dead", "cleanup.policy")
 	})
-	runOnCluster(t, "only the first check must succeed", func(t *testing.T, f *fixture) {
+	runOnCluster(t, "only the first check delays writes", func(t *testing.T, f *fixture) {
 		f.create(nil, 1, "dead")
 		fault := f.fail(kmsg.DescribeConfigs, kerr.RequestTimedOut, -1)
 		f.start(&Config{DeadLetterTopic: "dead"})
@@ -128,6 +129,9 @@ func TestRetentionCheckIsSkippedWithOneWarning(t *testing.T) {
 		"denied":      {nil, 4},
 	} {
 		runOnCluster(t, name, func(t *testing.T, f *fixture) {
+			if name == "ZooKeeper" {
+				kafkatest.ShowZooKeeper(t, f.kafka)
+			}
 			f.create(compacted, 1, "dead")
 			denied := f.fail(kmsg.DescribeConfigs, kerr.TopicAuthorizationFailed, -1)
 			f.start(&Config{DeadLetterTopic: "dead"})
@@ -141,10 +145,107 @@ func TestRetentionCheckIsSkippedWithOneWarning(t *testing.T) {
 			if got := strings.Count(f.log.String(), "skipped the check"); got != 1 {
 				t.Errorf("got %d warnings, want 1", got)
 			}
+			isCurable := name == "denied"
+			if err := f.events.Faults().Err(); strings.Contains(fmt.Sprint(err), "grant the principal DESCRIBE_CONFIGS") != isCurable {
+				t.Errorf("got the fault %v, want one that names the grant: %t", err, isCurable)
+			}
+			f.alter("dead", "cleanup.policy", "delete")
+			denied.Remove()
+			time.Sleep(17 * time.Minute)
+			if err := f.events.Faults().Err(); err != nil {
+				t.Errorf("got the fault %v after the grant, want none", err)
+			}
+		}, c.opts...)
+	}
+}
+
+func TestRetentionIsCheckedOnAServiceThatShowsNeitherMode(t *testing.T) {
+	runOnCluster(t, "it responds", func(t *testing.T, f *fixture) {
+		f.create(compacted, 1, "dead")
+		f.start(&Config{DeadLetterTopic: "dead"})
+		f.wantUnsafe("dead", "cleanup.policy")
+	}, kafkatest.WithoutKRaft())
+	runOnCluster(t, "it hides a ZooKeeper that is down", func(t *testing.T, f *fixture) {
+		f.create(nil, 1, "dead")
+		zooKeeper := f.kafka.NewZooKeeper(t, kmsg.DescribeConfigs)
+		zooKeeper.StopFor(9 * time.Minute)
+		f.start(&Config{DeadLetterTopic: "dead"}, kgo.Dialer(zooKeeper.Dial))
+		for range 8 {
+			f.writeEventually("dead")
+			time.Sleep(50 * time.Second)
+		}
+		if got := zooKeeper.Blocked(); got != 1 {
+			t.Errorf("got %d blocked threads, want 1", got)
+		}
+	}, kafkatest.WithoutKRaft())
+}
+
+// writeEventually repeats a write as the consumer does, for up to 20 s, and returns how long that took.
+func (f *fixture) writeEventually(topic string) time.Duration {
+	f.t.Helper()
+	began := time.Now()
+	for {
+		err := f.writeTo(f.t.Context(), topic, errBad, failed("x"))
+		if err == nil {
+			return time.Since(began)
+		}
+		if !errors.Is(err, ErrUnsafeTopic) || time.Since(began) > 20*time.Second {
+			f.t.Fatalf("write to %s: got %v after %s, want nil", topic, err, time.Since(began))
+		}
+		time.Sleep(UnsafeTopicDelay)
+	}
+}
+
+// failingChecks are the ways in which DescribeConfigs fails without a final error.
+var failingChecks = map[string]func(kmsg.Request) (kmsg.Response, error){
+	"a disconnect":     func(kmsg.Request) (kmsg.Response, error) { return nil, errors.New("closed") },
+	"an omitted topic": func(req kmsg.Request) (kmsg.Response, error) { return req.ResponseKind(), nil },
+}
+
+func (f *fixture) respondToChecks(respond func(kmsg.Request) (kmsg.Response, error)) {
+	f.kafka.ControlKey(int16(kmsg.DescribeConfigs), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		f.kafka.KeepControl()
+		resp, err := respond(req)
+		return resp, err, true
+	})
+}
+
+func TestRetentionCheckThatKeepsFailingDelaysOnlyTheFirstWrite(t *testing.T) {
+	for name, respond := range failingChecks {
+		runOnCluster(t, name, func(t *testing.T, f *fixture) {
+			f.create(nil, 1, "dead")
+			f.respondToChecks(respond)
+			f.start(&Config{DeadLetterTopic: "dead"})
+			time.Sleep(time.Minute)
+			if took := f.writeEventually("dead"); took < checkPatience {
+				t.Errorf("the first write took %s, want at least %s", took, checkPatience)
+			}
+			time.Sleep(2 * checkInterval)
+			f.mustWrite("dead", failed("x"))
 			if err := f.events.Faults().Err(); err != nil {
 				t.Errorf("got the fault %v, want none", err)
 			}
-		}, c.opts...)
+		})
+	}
+}
+
+func TestRetentionProblemStandsWhileChecksFail(t *testing.T) {
+	breaks := map[string]func(*fixture){
+		"a denial": func(f *fixture) { f.fail(kmsg.DescribeConfigs, kerr.TopicAuthorizationFailed, -1) },
+	}
+	for name, respond := range failingChecks {
+		breaks[name] = func(f *fixture) { f.respondToChecks(respond) }
+	}
+	for name, breakChecks := range breaks {
+		runOnCluster(t, name, func(t *testing.T, f *fixture) {
+			f.create(compacted, 1, "dead")
+			f.start(&Config{DeadLetterTopic: "dead"})
+			breakChecks(f)
+			for range 5 {
+				time.Sleep(checkInterval)
+				f.wantUnsafe("dead", "cleanup.policy")
+			}
+		})
 	}
 }
 
@@ -162,6 +263,11 @@ func TestRetentionBytesAreTheSourcesIfTheBrokersRequireALimit(t *testing.T) {
 		})
 		f.start(oneDelay())
 		f.mustWrite(first, failed("x"))
+		time.Sleep(3 * checkInterval)
+		f.mustWrite(first, failed("x"))
 		f.wantReports("retention.bytes=2000")
+		if err := f.events.Faults().Err(); err != nil {
+			t.Errorf("got the fault %v, want none for a limit that the brokers require", err)
+		}
 	})
 }

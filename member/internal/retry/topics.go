@@ -43,8 +43,9 @@ type noSourceError struct{ error }
 
 func (e noSourceError) Unwrap() error { return e.error }
 
-// maintainTopics creates retry topics whenever they are missing, and reports each new problem with them.
-func (w *Writer) maintainTopics(ctx context.Context) {
+// maintainTopics creates retry topics whenever they are missing, and reports each new problem with them. It calls
+// checked after each check that has nothing left to create.
+func (w *Writer) maintainTopics(ctx context.Context, checked func()) {
 	var usable map[string][16]byte
 	var last lastCheck
 	listed := false
@@ -69,6 +70,7 @@ func (w *Writer) maintainTopics(ctx context.Context) {
 			pause = xsync.Backoff(attempt)
 		default:
 			attempt = 0
+			checked()
 			if !maps.Equal(usable, found.usable) {
 				usable = found.usable
 				w.client.ForceMetadataRefresh() // or the member would consume new topics minutes later
