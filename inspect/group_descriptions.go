@@ -118,6 +118,7 @@ func classicGroup(g kmsg.DescribeGroupsResponseGroup, coordinator int32) describ
 			member.WarmUps = decoded.WarmUps
 			member.Rack = decoded.Rack
 			member.Traits = decoded.Traits
+			member.Data = decoded.Data
 			member.Candidacy = decoded.Candidacy
 			d.metadata = append(d.metadata, memberMetadata{decoded, err})
 			if offsetslog.IsElection(g.ProtocolType) {
