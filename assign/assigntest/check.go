@@ -42,7 +42,7 @@ func check(assignor assign.Assignor, c *config) error {
 	if err := errors.Join(c.errs...); err != nil {
 		return err
 	}
-	rules := contract{assignor: assignor, ignoreDraining: c.ignoreDraining}
+	rules := contract{assignor: assignor, ignoreDraining: c.ignoreDraining, invariants: c.invariants}
 	started := 0
 	for n := range c.histories {
 		h := history{config: c, random: rand.New(rand.NewPCG(c.seed, uint64(n)))}

@@ -243,3 +243,33 @@ func TestCheckElectsOneLeader(t *testing.T) {
 		return assign.Sticky().Assign(g)
 	}))
 }
+
+func TestInvariantIsCheckedAndShrunk(t *testing.T) {
+	gold := func(c assign.Candidate) bool { return c.Member.Labels["tier"] == "gold" }
+	options := []assigntest.Option{
+		assigntest.Histories(20), assigntest.Label("tier", "gold", ""),
+		assigntest.Invariant(func(g assign.Group, plan assign.Plan) error {
+			clear(g.Members) // they are copies
+			clear(plan.Assignment)
+			return nil
+		}),
+		assigntest.Invariant(func(g assign.Group, plan assign.Plan) error {
+			for _, m := range g.Members {
+				if m.Labels["tier"] != "gold" && plan.Assignment.Count(m.ID) > 0 {
+					return errors.New("a partition is not on gold")
+				}
+			}
+			return nil
+		}),
+	}
+	got := report(assign.Prefer("gold", gold), options...)
+	if !strings.Contains(got, "breaks invariant 2: a partition is not on gold") || strings.Count(got, "{ID:") != 1 || !strings.Contains(got, "Partitions: 1}") {
+		t.Errorf("got the report %q, want invariant 2 broken by one member and one partition", got)
+	}
+	if got := report(assign.Require("gold", gold), options...); got != "" {
+		t.Errorf("got the report %q for Require, want none", got)
+	}
+	if got := report(assign.Balanced{}, assigntest.Invariant(nil)); !strings.Contains(got, "invalid Invariant") {
+		t.Errorf("got the report %q for a nil function, want an invalid option", got)
+	}
+}

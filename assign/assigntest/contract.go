@@ -43,6 +43,7 @@ func fail(g assign.Group, rule assign.Rule, format string, args ...any) *failure
 type contract struct {
 	assignor       assign.Assignor
 	ignoreDraining bool
+	invariants     []func(assign.Group, assign.Plan) error
 }
 
 // check returns the assignor's plan for g, or the first failure.
@@ -61,7 +62,7 @@ func (c contract) check(g assign.Group) (assign.Plan, *failure) {
 	return plan, checkDraining(g, final)
 }
 
-// validPlan calls the assignor, and fails wherever a leader would fall back.
+// validPlan calls the assignor, and fails wherever a leader would fall back, or a user's invariant is broken.
 func (c contract) validPlan(g assign.Group) (plan assign.Plan, f *failure) {
 	defer func() {
 		if value := recover(); value != nil {
@@ -89,6 +90,12 @@ func (c contract) validPlan(g assign.Group) (plan assign.Plan, f *failure) {
 	}
 	plan = plan.Clone() // the assignor may reuse it
 	plan.Assignment.Sort()
+	for i, holds := range c.invariants {
+		if err := holds(g.Clone(), plan.Clone()); err != nil {
+			rule := assign.Rule(fmt.Sprint("invariant ", i+1)) // shrinking must not switch to another one
+			return plan, fail(g, rule, "the plan %v breaks %s: %v", plan.Assignment, rule, err)
+		}
+	}
 	return plan, nil
 }
 

@@ -29,6 +29,7 @@
 //     eventually stop moving partitions.
 //   - By then, a draining member has no partition that another subscriber can
 //     take, unless [assign.Plan.Unmet] lists it. See [IgnoreDraining].
+//   - Every plan satisfies each [Invariant] that you add.
 //
 // Balance and speed are not checked; use [assign.Measure] and a benchmark.
 package assigntest

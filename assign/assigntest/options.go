@@ -20,6 +20,7 @@ type config struct {
 	labels             []label
 	edits              []func(*rand.Rand, *assign.Member)
 	filters            []func(assign.Group) bool
+	invariants         []func(assign.Group, assign.Plan) error
 	errs               []error
 }
 
@@ -103,4 +104,16 @@ func EachMember(edit func(r *rand.Rand, m *assign.Member)) Option {
 // shrinking. The test fails if accept rejects almost all groups.
 func Where(accept func(assign.Group) bool) Option {
 	return func(c *config) { c.filters = append(c.filters, accept) }
+}
+
+// Invariant adds a rule of your own. Check calls holds with copies of each group and
+// its valid plan. If it returns an error, the test fails with that error, for the
+// smallest group for which it still does.
+func Invariant(holds func(g assign.Group, plan assign.Plan) error) Option {
+	return func(c *config) {
+		if holds == nil {
+			c.errs = append(c.errs, errors.New("invalid Invariant: give a function"))
+		}
+		c.invariants = append(c.invariants, holds)
+	}
 }
