@@ -218,11 +218,8 @@ func (p *problem) reportCaps() {
 		}
 	}
 	report := func(h held, constraint Constraint, reason string) {
-		for _, t := range p.lanes[h.lane].topics {
-			if int32(h.unit) < p.ix.topics[t].Partitions {
-				p.reportUnmet(t, int32(h.unit), constraint, reason)
-			}
-		}
+		l := &p.lanes[h.lane]
+		p.reportUnit(l, l.number(h.unit), constraint, reason)
 	}
 	for m, list := range has {
 		member := p.ix.members[m]

@@ -67,6 +67,9 @@ func newMoveLimit(p *problem, uniform bool) *moveLimit {
 	l := &moveLimit{p: p, uniform: uniform, from: make([][]move, members), weight: make([]float64, members), count: make([]int32, members)}
 	for i := range p.lanes {
 		for u, to := range p.placed[i] {
+			if to == unassigned { // in LimitMoves, no member may take it
+				continue
+			}
 			weight, partitions := p.unitWeight(i, u), p.unitPartitions(i, u)
 			if uniform {
 				weight = 1 // weights may all be 0

@@ -8,8 +8,8 @@ import (
 )
 
 // A Constraint names a placement rule of [Balanced]. If a rule cannot be
-// satisfied for a partition, the partition is assigned anyway and listed in
-// [Plan.Unmet].
+// satisfied for a partition, [Plan.Unmet] lists the partition. It is assigned
+// anyway, except for [ConstraintRequire].
 type Constraint string
 
 // The constraints of [Balanced].
@@ -25,6 +25,9 @@ const (
 	// ConstraintPrefer assigns a partition to a member that the rule of [Prefer]
 	// accepts.
 	ConstraintPrefer Constraint = "prefer"
+	// ConstraintRequire assigns a partition only to a member that the rule of
+	// [Require] accepts.
+	ConstraintRequire Constraint = "require"
 	// ConstraintDraining assigns no partitions to a draining member.
 	ConstraintDraining Constraint = "draining"
 	// ConstraintMaxPartitions and ConstraintMaxWeight keep a member within its
@@ -41,7 +44,8 @@ type Unmet struct {
 	Reason     string     `json:"reason"` // human-readable
 }
 
-// A Pin restricts partitions of a topic to certain members. A pin without
+// A Pin prefers certain members for partitions of a topic. If none is eligible,
+// another member gets them; see [Require] for a hard rule. A pin without
 // Partitions also applies to the topic's retry topics (see [Topic.Source]),
 // except those that a pin names.
 type Pin struct {

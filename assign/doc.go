@@ -1,7 +1,7 @@
 // Package assign computes partition assignments for Kafka consumer groups. It
 // provides the standard assignors ([Range], [RoundRobin], [Sticky],
 // [CooperativeSticky]), the load-aware [Balanced], [Rendezvous] and [Failover],
-// and [Prefer] and [New] for writing your own.
+// and [Prefer], [Require] and [New] for writing your own.
 //
 // An assignor takes a [Group] and returns a [Plan]. The package does no I/O,
 // reads no clock, starts no goroutines and keeps no state between calls. The

@@ -29,14 +29,17 @@ import "slices"
 //
 // With [Balanced], use [Balanced.MaxMoves] instead, unless you also want to
 // postpone the moves that a pin, a rule or a cap requires. If a is the result of
-// [Prefer], the moves that its rule requires come first.
+// [Prefer] or [Require], the moves that its rule requires come first. A partition
+// that Require leaves unassigned is revoked at once.
 func LimitMoves(a Assignor, most int) Assignor {
-	if IsPartial(a) {
+	if _, isWrapped := a.(partial); isWrapped {
 		return a
 	}
 	limit := func(g Group) (Plan, error) {
 		plan, err := call(a, g)
-		if err != nil || len(plan.Withheld) > 0 || plan.Partial || Validate(g, plan) != nil {
+		isRequired := IsPartial(a)
+		isExempt := len(plan.Withheld) > 0 || plan.Partial && !isRequired
+		if err != nil || isExempt || Validate(g, plan) != nil {
 			return plan, err
 		}
 		p := newProblem(g, &Balanced{})
@@ -48,13 +51,16 @@ func LimitMoves(a Assignor, most int) Assignor {
 				}
 			}
 		}
-		p.dropRefusedMoves()
+		if !isRequired { // the leader undoes none of its moves
+			p.dropRefusedMoves()
+		}
 		p.split = p.findSplitNumbers()
-		p.ruled = p.findRuledMoves(ruleOf(a))
+		p.ruled = p.findRuledMoves(asBalanced(a).rule)
 		p.limitMoves(max(most, 1), p.uniform(), true)
 		p.unmet = nil
 		limited := p.plan()
 		limited.Unmet, limited.Data = plan.Unmet, plan.Data
+		limited.Partial = plan.Partial
 		limited.Postponed += plan.Postponed
 		limited.Split = limited.Split || plan.Split
 		return limited, nil

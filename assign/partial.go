@@ -13,10 +13,16 @@ package assign
 // current owners and leaves all other partitions unassigned.
 func Partial(a Assignor) Assignor { return partial{a} }
 
-// IsPartial reports whether the assignor was returned by [Partial].
+// IsPartial reports whether the assignor may leave partitions unassigned, because
+// it was returned by [Partial] or [Require].
 func IsPartial(a Assignor) bool {
-	_, is := a.(partial)
-	return is
+	switch a := a.(type) {
+	case partial:
+		return true
+	case moveLimiter:
+		return IsPartial(a.wrapped)
+	}
+	return asBalanced(a).required
 }
 
 type partial struct{ Assignor }

@@ -17,9 +17,10 @@ type Plan struct {
 	Withheld []Withheld `json:"withheld,omitempty"`
 
 	// Unmet lists the constraints that could not be satisfied, with one entry
-	// per partition. These partitions are still assigned. The leader of package
-	// member logs the pins, rules and caps that its final plans list for a minute,
-	// so an OnPlan that builds a new plan should copy this field.
+	// per partition. These partitions are still assigned, except those with
+	// [ConstraintRequire]. The leader of package member logs the pins, rules and caps
+	// that its final plans list for a minute, so an OnPlan that builds a new plan
+	// should copy this field.
 	Unmet []Unmet `json:"unmet,omitempty"`
 
 	// Data holds application data to send to members with their assignments, by
@@ -27,7 +28,7 @@ type Plan struct {
 	// data in Event.Data of EventAssigned.
 	Data map[string][]byte `json:"data,omitempty"`
 
-	// Partial allows the plan to leave partitions unassigned; see [Partial].
+	// Partial allows the plan to leave partitions unassigned; see [Partial] and [Require].
 	Partial bool `json:"partial,omitempty"`
 
 	// Postponed is the number of partitions whose move is left to later plans.

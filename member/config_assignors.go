@@ -10,7 +10,7 @@ import (
 // defaultProtocols returns the protocols of a classic member that sets none.
 func (cfg *Config) defaultProtocols() (protocols []Protocol) {
 	balanced := assign.Balanced{RacksFirst: cfg.balancesRacks()}
-	if len(cfg.RetryDelays) > 0 { // CooperativeSticky counts all partitions alike, so a member might get only retry topics
+	if len(cfg.RetryDelays) > 0 { // other clients count all partitions alike, so a member might get only retry topics
 		protocols = append(protocols, Protocol{Assignor: balanced})
 	}
 	sticky := cfg.stickyAssignor()
@@ -21,12 +21,7 @@ func (cfg *Config) defaultProtocols() (protocols []Protocol) {
 	return append(protocols, Protocol{Assignor: sticky})
 }
 
-func (cfg *Config) stickyAssignor() assign.Assignor {
-	if cfg.balancesRacks() {
-		return assignors.RackSticky{}
-	}
-	return assign.CooperativeSticky()
-}
+func (cfg *Config) stickyAssignor() assign.Assignor { return assignors.Default(cfg.balancesRacks()) }
 
 func (cfg *Config) balancesRacks() bool { return cfg.hasOption("BalanceRacks") }
 

@@ -18,7 +18,7 @@ func ExampleSolver_Run() {
 	counts, err := offline.Solver{}.Run(context.Background(), strings.NewReader(problems), os.Stdout)
 	fmt.Printf("%+v %v\n", counts, err)
 	// Output:
-	// {"id":"1","error":"unknown assignor \"best\": use one of balanced, cooperative-sticky, failover, keep, range, rendezvous, roundrobin, sticky"}
+	// {"id":"1","error":"unknown assignor \"best\": use one of balanced, cooperative-sticky, default, failover, keep, range, rendezvous, roundrobin, sticky"}
 	// {"id":"2","error":"topics[0].partitions is \"2\"; use an integer within int32 range"}
 	// {Problems:2 Failed:2 Warned:0} <nil>
 }

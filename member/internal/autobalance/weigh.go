@@ -18,7 +18,9 @@ func (l *loads) assign(g assign.Group, a assign.Assignor) (assign.Plan, error) {
 	coPartitioned := slices.Concat(b.CoPartition...)
 	isSpread := make(map[string]bool)
 	for i, t := range topics {
-		if isBalanced && l.isIdle(t.Name) && !slices.Contains(coPartitioned, t.Name) {
+		needsSource := t.Source != "" && assign.IsPartial(b) // assign.Require
+		isSeparable := !needsSource && !slices.Contains(coPartitioned, t.Name)
+		if isBalanced && l.isIdle(t.Name) && isSeparable {
 			t.Weights = nil
 			topics[i].Weights = make([]float64, t.Partitions)
 			idle.Topics = append(idle.Topics, t)

@@ -17,6 +17,11 @@
 // goroutine may read it. The planner sends Metadata requests, but never joins, syncs or
 // triggers a rebalance.
 //
+// # Hard rules
+//
+// Under assign.Require, the planner's own placements follow the rule too; see hardRule. A new step
+// that gives a partition to a member, or leaves it there, must ask hardRule.allows.
+//
 // # Postponed moves
 //
 // LimitMoves and MaxMoves count the remaining moves in Plan.Postponed. The leader triggers
