@@ -157,7 +157,7 @@ func TestPlanOfALiveGroup(t *testing.T) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
 			fake := newCluster(t)
 			p, _, _ := planJSON(t, fake, "workers", "--add-members", "1", "--settle")
-			if o := p.Results["balanced"]; o.Stats.MovedPartitions != 1 || o.Rounds != 2 || o.Assignment.Count("new-1") != 1 {
+			if o := p.Results["default"]; o.Stats.MovedPartitions != 1 || o.Rounds != 2 || o.Assignment.Count("new-1") != 1 {
 				t.Errorf("got %+v, want 1 partition moved to new-1 in 2 rounds", o)
 			}
 		})
@@ -166,7 +166,7 @@ func TestPlanOfALiveGroup(t *testing.T) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
 			fake := newCluster(t)
 			p, problem, _ := planJSON(t, fake, "workers", "--add-members", "2", "--remove", "one")
-			if o := p.Results["balanced"]; o.Stats.MovedPartitions != 0 || o.Assignment.Count("new-1") != 1 || len(problem.Group.Members) != 2 {
+			if o := p.Results["default"]; o.Stats.MovedPartitions != 0 || o.Assignment.Count("new-1") != 1 || len(problem.Group.Members) != 2 {
 				t.Errorf("got %+v, want no moves and 1 partition for new-1, of 2 members", o)
 			}
 		})
@@ -229,6 +229,32 @@ func TestPlanOfALiveGroup(t *testing.T) {
 			}
 			wantShape(t, "plan", shape(data))
 		})
+	})
+}
+
+func TestPlanSaysWhichAssignorItRuns(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newCluster(t)
+		consume(t, fake, "ranged", kgo.Balancers(kgo.RangeBalancer()))
+		consume(t, fake, "custom", kgo.Balancers(member.Balancer(assign.Prefer("tenants", nil))))
+		for _, c := range []struct{ args, begins, runs string }{
+			{"workers", "Assuming that the leader runs groupkit's default assignor", "DEFAULT"},
+			{"workers --max-moves 1", "The group uses cooperative-sticky", "BALANCED"},
+			{"ranged", "GROUP", "RANGE"},
+			{"custom", `The group's assignor "tenants" is not built in`, "BALANCED"},
+			{"custom --assignor sticky", "GROUP", "STICKY"},
+		} {
+			got := fake.run(t, append([]string{"plan"}, strings.Fields(c.args)...)...)
+			got.wantCode(exit.OK).wantStdout("AFTER " + c.runs)
+			if !strings.HasPrefix(got.stdout, c.begins) || got.stderr != "" {
+				t.Errorf("%s: want an output that begins with %q and no warning, got %v", c.args, c.begins, got)
+			}
+		}
+		_, problem, envelope := planJSON(t, fake, "custom")
+		if w := envelope.Warnings; len(w) != 1 || !strings.Contains(w[0]["message"], "live.Read") || !problem.Group.Members[0].Leader {
+			t.Errorf("got the warnings %v and the members %+v, want one warning that names live.Read, and a leader", w, problem.Group.Members)
+		}
+		fake.run(t, "-o", "json", "plan", "ranged").wantStdout("is marked as the leader") // it has no record in the offsets log
 	})
 }
 

@@ -11,6 +11,7 @@ package live
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -67,10 +68,14 @@ func (r *reader) warn(code inspect.Code, target, format string, args ...any) {
 }
 
 // Read reads a classic or consumer (KIP-848) group: its members with their subscriptions, owned
-// partitions, racks and traits, and the topics' partitions with the racks of their replicas. A
-// member with an unknown subscription is assumed to subscribe to its assigned topics, with a
-// warning. If a classic group is rebalancing, Read retries until the group is stable or ctx
-// expires.
+// partitions, racks, traits, refusals and data, which member leads, and the topics' partitions with
+// the racks of their replicas. If a classic group is rebalancing, Read retries until the group is
+// stable or ctx expires.
+//
+// A warning names an unknown leader ([inspect.CodeRecordNotFound]), a warm-up in progress, and an
+// unknown subscription, for which Read assumes the member's assigned topics. Read cannot see the
+// leader's configuration, so set the Weights and Class of topics yourself if you use them, and the
+// Source of a replay topic or of retry topics with a RetrySuffix.
 //
 // Read fails if essential data is missing, such as the group's members or their topics' partitions.
 // Data is then nil, and the error joins all of the answer's Errors. If only less important data is
@@ -78,7 +83,7 @@ func (r *reader) warn(code inspect.Code, target, format string, args ...any) {
 //
 // It requires DESCRIBE on the group and its topics.
 func Read(ctx context.Context, in *inspect.Inspector, group string, options Options) (inspect.Answer[*Group], error) {
-	// Assignors do not need the leader, so its search must not last until the deadline.
+	// Members with a custom assignor announce their leader, so its search need not last until the deadline.
 	budgeted := *in
 	inspect.LogBudget(0, 0, 0)(&budgeted)
 	r := &reader{in: &budgeted}
@@ -124,9 +129,13 @@ func (r *reader) read(ctx context.Context, id string) (answer inspect.Answer[[]i
 	for _, m := range seen.Members {
 		g.Problem.Members = append(g.Problem.Members, r.member(seen, m))
 	}
+	if seen.Leader == nil && (seen.Type == nil || *seen.Type == "classic") {
+		r.warn(inspect.CodeRecordNotFound, id, "the leader of the group %q is unknown, so no member of the problem is marked as the leader; 'groupctl group describe' says why", id)
+	}
 	if !r.details(ctx, g) {
 		return answer, nil
 	}
+	markRetryTopics(g.Problem.Topics, id)
 	if err := g.Problem.Check(); err != nil {
 		r.errors = append(r.errors, inspect.Problem{Code: CodeNotPlannable, Target: id, Message: fmt.Sprintf("the group %q is not a valid assignor input: %v", id, err)})
 		return answer, nil
@@ -135,7 +144,7 @@ func (r *reader) read(ctx context.Context, id string) (answer inspect.Answer[[]i
 }
 
 // isLeaderWarning reports whether p concerns a classic group's leader or
-// generation, which assignors do not need.
+// generation. Read has its own warning for the leader, and assignors do not need the generation.
 func isLeaderWarning(p inspect.Problem) bool {
 	switch p.Code {
 	case inspect.CodeRecordNotFound, inspect.CodeRecordUnreadable, inspect.CodeRecordStale, inspect.CodeOffsetsTopicAbsent, inspect.CodeOffsetsTopicConcealed:
@@ -210,7 +219,8 @@ func cannotPlan(g inspect.Group) *inspect.Problem {
 // member converts a member. If its subscription is unknown, as with a regex,
 // its assigned topics are used instead.
 func (r *reader) member(g inspect.Group, m inspect.Member) assign.Member {
-	member := assign.Member{ID: m.ID, Topics: slices.Clone(m.Topics)}
+	member := assign.Member{ID: m.ID, Topics: slices.Clone(m.Topics), Data: slices.Clone(m.Data)}
+	member.Leader = g.Leader != nil && *g.Leader == m.ID
 	if m.Instance != nil {
 		member.Instance = *m.Instance
 	}
@@ -222,6 +232,13 @@ func (r *reader) member(g inspect.Group, m inspect.Member) assign.Member {
 		member.Labels = m.Traits.Labels
 		member.Draining = m.Traits.Draining
 		member.MaxPartitions, member.MaxWeight = m.Traits.MaxPartitions, m.Traits.MaxWeight
+	}
+	refused := memberbytes.Refused(member.Labels)
+	for _, topic := range slices.Sorted(maps.Keys(refused)) {
+		member.Refused = append(member.Refused, assign.TopicPartitions{Topic: topic, Partitions: refused[topic]})
+	}
+	if len(m.WarmUps) > 0 {
+		r.warn(CodeNotPlannable, m.ID, "member %q is warming up partitions, which the leader already counts as moved; the plan counts them for their current owners", m.ID)
 	}
 	if g.Generation != nil {
 		member.Generation = *g.Generation

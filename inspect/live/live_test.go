@@ -2,6 +2,7 @@ package live
 
 import (
 	"context"
+	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -101,5 +102,38 @@ func TestOnlyUncommittedPartitionsWeighTheWholeLog(t *testing.T) {
 	row.Uncommitted = true
 	if weight, known := toConsume(&row); !known || weight != 40 {
 		t.Errorf("got %v, %v, want 40, true", weight, known)
+	}
+}
+
+func TestRetryTopicsOfTheGroupGetTheirSource(t *testing.T) {
+	for name, want := range map[string]string{"orders-2": "", "orders-billing-retry-10000": "orders", "orders-retry-0": "orders", "orders-audit-retry-10000": "", "clicks-billing-retry-10000": ""} {
+		topics := []assign.Topic{{Name: name}, {Name: "orders"}}
+		markRetryTopics(topics, "billing")
+		if got := topics[0].Source; got != want {
+			t.Errorf("got the source %q for %s, want %q", got, name, want)
+		}
+	}
+}
+
+func TestReadNamesAnUnknownLeader(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		ctx, client := newCluster(t)
+		answer, err := Read(ctx, inspect.New(client, inspect.SkipMinISR()), "workers", Options{})
+		if err != nil || len(answer.Warnings) != 1 || answer.Warnings[0].Code != inspect.CodeRecordNotFound {
+			t.Errorf("got the error %v and the warnings %v, want one about the leader", err, answer.Warnings)
+		}
+	})
+}
+
+func TestMemberHasWhatTheLeaderSees(t *testing.T) {
+	labels := map[string]string{"groupkit.refused": `{"t":[1]}`}
+	seen := inspect.Member{ID: "a", Topics: []string{"t"}, Data: []byte("warm"), Traits: &inspect.Traits{Labels: labels}, WarmUps: make([]inspect.WarmUp, 1)}
+	want := assign.Member{
+		ID: "a", Topics: []string{"t"}, Data: []byte("warm"), Labels: labels, Leader: true,
+		Refused: []assign.TopicPartitions{{Topic: "t", Partitions: []int32{1}}},
+	}
+	r := new(reader)
+	if got := r.member(inspect.Group{Leader: new("a")}, seen); !reflect.DeepEqual(got, want) || len(r.warnings) != 1 {
+		t.Errorf("got %+v with the warnings %v, want %+v with one about the warm-up", got, r.warnings, want)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
 // details reads the topics and their replicas' racks. It returns false if a
@@ -122,6 +123,17 @@ func (r *reader) topics(g *Group, names []string, answer inspect.Answer[[]inspec
 		}
 	}
 	return known
+}
+
+// markRetryTopics sets the source of the group's retry topics, if they have the default names.
+func markRetryTopics(topics []assign.Topic, group string) {
+	var names []string
+	for _, t := range topics {
+		names = append(names, t.Name)
+	}
+	for i, name := range names {
+		topics[i].Source, _ = memberbytes.RetrySource(name, group, names)
+	}
 }
 
 // ownedOf counts the partitions of a topic that members own.

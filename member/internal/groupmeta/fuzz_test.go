@@ -5,12 +5,17 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/testutil/fuzztest"
 )
 
 // A list of refused partitions that is written again reads the same.
 func FuzzRefused(f *testing.F) {
 	f.Add(`{"orders":[3,1,1],"audit":[0]}`)
+	parseRefused := func(label string) []assign.TopicPartitions {
+		return List(memberbytes.Refused(map[string]string{memberbytes.RefusedLabel: label}))
+	}
 	f.Fuzz(func(t *testing.T, label string) {
 		fuzztest.Bounded(t, len(label), func() { parseRefused(label) })
 		want, byTopic := parseRefused(label), map[string][]int32{}

@@ -10,10 +10,6 @@ import (
 	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
-// refusedLabel is the label in which a member asks the leader not to assign it certain partitions. Its
-// value is a JSON object that maps topics to partition numbers.
-const refusedLabel = "groupkit.refused"
-
 // EncodeTraits returns the user data for t, or nil if t is zero.
 func EncodeTraits(t memberbytes.Traits) ([]byte, error) {
 	if err := t.Check(); err != nil {
@@ -40,7 +36,9 @@ func ApplyTraits(t memberbytes.Traits, m *assign.Member) {
 	m.MaxWeight = t.MaxWeight
 	m.Labels = t.Labels
 	m.Draining = t.Draining
-	m.Refused = parseRefused(t.Labels[refusedLabel])
+	if refused := memberbytes.Refused(t.Labels); refused != nil {
+		m.Refused = List(refused)
+	}
 }
 
 // SameTraits reports whether two members have equal traits and racks.
@@ -62,18 +60,9 @@ func WithRefused(t memberbytes.Traits, refused map[string][]int32) (memberbytes.
 	labeled := t
 	labeled.Labels = make(map[string]string, len(t.Labels)+1)
 	maps.Copy(labeled.Labels, t.Labels)
-	labeled.Labels[refusedLabel] = string(value)
+	labeled.Labels[memberbytes.RefusedLabel] = string(value)
 	if _, err := EncodeTraits(labeled); err != nil {
 		return t, err
 	}
 	return labeled, nil
-}
-
-// parseRefused decodes the value of refusedLabel. An invalid value refuses nothing.
-func parseRefused(value string) []assign.TopicPartitions {
-	var listed map[string][]int32
-	if value == "" || json.Unmarshal([]byte(value), &listed) != nil {
-		return nil
-	}
-	return List(listed)
 }

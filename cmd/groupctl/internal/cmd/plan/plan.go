@@ -31,6 +31,7 @@ type planFlags struct {
 	tolerance                  float64
 	maxMoves                   int
 	coPartition, pins          []string
+	hasBalancedFlag            bool
 }
 
 // maxAddedMembers limits --add-members. It is larger than any real group.
@@ -59,15 +60,19 @@ describes the format.
 An invalid line produces a result with an "error" field; processing continues, and
 the exit code is 1.
 
---pin restricts partitions to a static member, or to members with a label. For example,
+--pin prefers a static member, or members with a label, for some partitions. For example,
 --pin orders=label:tier=gold keeps all of orders on members labeled tier=gold, and
 --pin orders:0,2-5=instance:worker-a keeps those five partitions on worker-a.
 
 Assignors:
 ` + strings.Join(offline.Assignors(), ", ") + `.
 --per-topic, --racks, --follower-fetching, --tolerance, --max-moves, --co-partition and
---pin apply only to balanced. --racks-first also applies to cooperative-sticky, where it
-previews kgo.BalanceRacks.
+--pin apply only to balanced. --racks-first also applies to default and cooperative-sticky,
+where it previews kgo.BalanceRacks.
+
+Without --assignor, plan runs the group's own assignor, and for a cooperative-sticky group
+assumes groupkit's default. It runs balanced instead, and says so, if the group's assignor is
+not built in, or if there are weights or flags for balanced.
 
 Needs DESCRIBE on the group and on the topics.`,
 		Example: `  groupctl -b localhost:9092 plan orders --add-members 2
@@ -80,7 +85,7 @@ Needs DESCRIBE on the group and on the topics.`,
 	set := command.Flags()
 	set.StringVar(&flags.input, "input", "", "read problems as JSON Lines from this file, or from standard input with -")
 	set.BoolVar(&flags.settle, "settle", false, "also show a cooperative group's final assignment, and how many rebalances it takes")
-	set.StringArrayVar(&flags.assignors, "assignor", []string{"balanced"}, "the assignor to run; repeatable")
+	set.StringArrayVar(&flags.assignors, "assignor", nil, "the assignor to run; repeatable (default: the group's own)")
 	set.StringVar(&flags.weights, "weights", "", "partition weights: load, lag or equal (default: load if the group reports it, else equal)")
 	set.IntVar(&flags.addMembers, "add-members", 0, "simulate this many new members, subscribed to all of the group's topics")
 	set.StringArrayVar(&flags.remove, "remove", nil, "simulate this member leaving, by full or shortened member id or by instance id; repeatable")
@@ -92,7 +97,7 @@ Needs DESCRIBE on the group and on the topics.`,
 	set.Float64Var(&flags.tolerance, "tolerance", assign.DefaultTolerance, "how far a member's load may deviate from its fair share before partitions move, as a fraction; 0 is exact")
 	set.IntVar(&flags.maxMoves, "max-moves", 0, "maximum number of partitions to move (default: unlimited)")
 	set.StringArrayVar(&flags.coPartition, "co-partition", nil, "topics whose same-numbered partitions go to the same member, such as orders,payments; repeatable")
-	set.StringArrayVar(&flags.pins, "pin", nil, "restrict partitions to some members, such as orders:0,2-5=instance:worker-a or orders=label:tier=gold; repeatable")
+	set.StringArrayVar(&flags.pins, "pin", nil, "prefer some members for partitions, such as orders:0,2-5=instance:worker-a or orders=label:tier=gold; repeatable")
 	command.RunE = func(command *cobra.Command, args []string) error {
 		if command.Flags().Changed("input") {
 			if err := checkOfflineFlags(command, args); err != nil {
@@ -106,6 +111,7 @@ Needs DESCRIBE on the group and on the topics.`,
 		if err := flags.check(command); err != nil {
 			return err
 		}
+		flags.hasBalancedFlag = hasBalancedFlag(command)
 		options, err := flags.options()
 		if err != nil {
 			return err
@@ -167,7 +173,7 @@ func (f planFlags) options() (offline.Options, error) {
 		}
 		o.Pins = append(o.Pins, pin)
 	}
-	for _, assignor := range f.assignors {
+	for _, assignor := range append([]string{"balanced"}, f.assignors...) { // checks the options even without --assignor
 		if _, err := offline.Build(assignor, o); err != nil {
 			return o, exit.Usagef("%v", err)
 		}

@@ -20,6 +20,12 @@ const barCells = 20
 const maxListedMoves = 40
 
 func planTables(t *output.Table, p *livePlan) {
+	if p.choice.note != "" {
+		for line := range strings.SplitSeq(p.choice.note, "\n") {
+			t.Row(line)
+		}
+		t.Gap()
+	}
 	partitions := 0
 	for i := range p.current.Topics {
 		partitions += int(p.current.Topics[i].Partitions)
