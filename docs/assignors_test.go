@@ -25,6 +25,7 @@ var sampleAssignors = []struct {
 	{"docs/start/quick-start.md", "canary :=", `Label("track", "canary", "")`},
 	{"docs/library/assignors.md", "capped :=", ""},
 	{"docs/library/custom-assignors.md", "canary :=", `Label("track", "canary", "")`},
+	{"docs/library/custom-assignors.md", "tenants :=", `Label("size", "large", "")`},
 	{"docs/library/custom-assignors.md", "lighter :=", ""},
 	{"docs/library/custom-assignors.md", "priority :=", `Label("priority", "1", "2", "")`},
 	{"integration/cluster/failover_test.go", "bySize :=", `Label("size", "small", "large")`},
@@ -34,8 +35,8 @@ var sampleAssignors = []struct {
 	{"member/example_test.go", "even :=", simpleSample},
 }
 
-// sampleAssignor matches the code up to the end of an assign.New or assign.Prefer call, and captures its variable.
-var sampleAssignor = regexp.MustCompile(`(?s)^.*?(\w+) := (?:assign\.Partial\()?assign\.(?:Prefer\(.*?|New\(.*?\n\t{1,2}return [^\n]*(?:nil|\(g\)))\n\t?\}\)+`)
+// sampleAssignor matches the code up to the end of an assign.New, assign.Prefer or assign.Require call, and captures its variable.
+var sampleAssignor = regexp.MustCompile(`(?s)^.*?(\w+) := (?:assign\.Partial\()?assign\.(?:(?:Prefer|Require)\(.*?|New\(.*?\n\t{1,2}return [^\n]*(?:nil|\(g\)))\n\t?\}\)+`)
 
 // The samples are local variables, so this test copies their source into another test.
 func TestSampleAssignorsFollowTheContract(t *testing.T) {
@@ -56,7 +57,7 @@ func TestSampleAssignorsFollowTheContract(t *testing.T) {
 	}
 	for page, text := range pages(t) {
 		snippets := strings.Join(goFence.FindAllString(text, -1), "")
-		if got := strings.Count(snippets, "assign.New(") + strings.Count(snippets, "assign.Prefer("); got != listed[page] {
+		if got := strings.Count(snippets, "assign.New(") + strings.Count(snippets, "assign.Prefer(") + strings.Count(snippets, "assign.Require("); got != listed[page] {
 			t.Errorf("%s has %d assignors, want the %d in sampleAssignors", page, got, listed[page])
 		}
 	}

@@ -65,6 +65,7 @@ var imports = map[string]string{
 	"json":       "encoding/json",
 	"kerr":       "github.com/twmb/franz-go/pkg/kerr",
 	"kgo":        "github.com/twmb/franz-go/pkg/kgo",
+	"live":       "github.com/groupkit/groupkit/inspect/live",
 	"math":       "math",
 	"member":     "github.com/groupkit/groupkit/member",
 	"membertest": "github.com/groupkit/groupkit/member/membertest",
@@ -109,6 +110,7 @@ var (
 	config    member.Config
 oldBalancer kgo.GroupBalancer
 	byPriority assign.Assignor
+	tenants   assign.Assignor
 	m         *member.Member
 	election  *member.Election
 	in        *inspect.Inspector
