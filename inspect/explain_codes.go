@@ -52,6 +52,8 @@ var codeMeanings = map[Code]codeMeaning{
 	CodeInvalidName:           {class: classLimit},
 	CodeGroupNotFound:         {class: classLimit}, // polling yields the verdict Empty
 	CodeNodeNotFound:          {class: classLimit},
+	CodeUnconfirmed:           {class: classLimit},
+	CodeVoterReplaced:         {class: classLimit},
 	CodeOffsetsTopicAbsent:    {class: classLimit},
 	CodeOffsetsTopicConcealed: {class: classLimit},
 	CodeStateTopicAbsent:      {class: classLimit},

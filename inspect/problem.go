@@ -29,6 +29,8 @@ const (
 	CodeNodeNotFound          = problem.NodeNotFound
 	CodeReassigning           = problem.Reassigning
 	CodeNoEffect              = problem.NoEffect
+	CodeUnconfirmed           = problem.Unconfirmed
+	CodeVoterReplaced         = problem.VoterReplaced
 	CodeOffsetsTopicAbsent    = problem.OffsetsTopicAbsent
 	CodeOffsetsTopicConcealed = problem.OffsetsTopicConcealed
 	CodeStateTopicAbsent      = problem.StateTopicAbsent
