@@ -145,7 +145,8 @@ type Migration struct {
 // election, it checks once more after a short pause. If the quorum still has no leader,
 // [Controller.Node] is nil and the answer reports [CodeNoLeader].
 // [QuorumNode.Directory] and [QuorumNode.Endpoints] require DescribeQuorum v2 (Kafka 3.9).
-// [Controller.Dynamic] comes from the finalized features in ApiVersions (KIP-584).
+// [Controller.Dynamic] comes from the finalized features in ApiVersions (KIP-584). A voter whose
+// disk was replaced causes the warning [CodeVoterReplaced].
 //
 // Just after the controller's host has died, brokers keep trying to reach it, even if a new
 // controller is already active. The call then takes about 10 seconds
@@ -196,6 +197,7 @@ func (in *Inspector) addController(ctx context.Context, answer *Answer[Controlle
 		return errors.Is(err, kerr.NotLeaderForPartition) || errors.Is(err, kerr.NotController), nil
 	}
 	answer.Data = controllerFrom(quorum)
+	answer.warn(replacedVoters(quorum)...)
 	answer.Data.Dynamic = in.cluster.DynamicQuorum(ctx)
 	if answer.Data.Node == nil {
 		answer.missing(Problem{

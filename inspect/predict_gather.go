@@ -24,11 +24,14 @@ type electionFacts struct {
 	fenced    []kmsg.DescribeClusterResponseBroker
 	fencedErr error
 	brokers   []predict.Broker // live, fenced, or only named as a replica
+	outOfSync []int32          // listed, but in no ISR, as during a controlled shutdown
 
 	table     *partitionTable[predict.Partition]
 	configs   rpc.TopicConfigs
 	moving    map[rpc.PartitionID][]int32
 	movingErr error
+	hidden    []string // topics that ACLs hide
+	hiddenErr error
 
 	elr    bool
 	elrErr error
@@ -38,7 +41,7 @@ type electionFacts struct {
 
 	quorum        *rpc.QuorumPartition
 	quorumProblem *Problem
-	followers     map[int32]voterState
+	followers     map[int32]followerState
 
 	groups        rpc.Listing
 	offsets       *rpc.OffsetsTopic
@@ -89,7 +92,8 @@ func (in *Inspector) gatherElection(ctx context.Context, metadata *kmsg.Metadata
 	if slices.ContainsFunc(f.table.rows, func(p predict.Partition) bool { return p.Unclean }) {
 		f.ignoresUnclean = in.cluster.IgnoresUnclean(reading)
 	}
-	if f.quorum != nil {
+	if f.quorum != nil { // otherwise no verdict is safe anyway
+		f.hidden, f.hiddenErr = in.cluster.HiddenTopics(reading, rpc.NodesOf(f.live), topicsOf(f.table.rows, electionRowID))
 		f.followers, f.quorum.LeaderID = in.checkFollowers(reading, f.live, f.quorum)
 	}
 	in.cluster.DetectConcealed(ctx, f.offsets, f.groups)
@@ -99,7 +103,7 @@ func (in *Inspector) gatherElection(ctx context.Context, metadata *kmsg.Metadata
 	return f, nil
 }
 
-// gatherElectionPartitions sets f.table and f.configs. It returns the brokers that the metadata
+// gatherElectionPartitions sets f.table, f.configs and f.outOfSync. It returns the brokers that the metadata
 // lists although they are fenced.
 func (in *Inspector) gatherElectionPartitions(ctx context.Context, f *electionFacts) ([]int32, error) {
 	table, err := readPartitions(ctx, in, nil, electionRow, electionRowID)
@@ -109,10 +113,10 @@ func (in *Inspector) gatherElectionPartitions(ctx context.Context, f *electionFa
 	f.table = table
 	f.configs = in.cluster.TopicConfigs(ctx, rpc.Half, topicsOf(table.rows, electionRowID), rpc.MinISRName, uncleanName)
 	listed := rpc.NodesOf(f.live)
-	outOfSync := rpc.OutOfSync(listed, slices.Values(table.rows), func(p predict.Partition) (bool, []int32, []int32) {
+	f.outOfSync = rpc.OutOfSync(listed, slices.Values(table.rows), func(p predict.Partition) (bool, []int32, []int32) {
 		return p.Leader != predict.NoLeader, p.Replicas, p.ISR
 	})
-	return in.cluster.ListedButFenced(ctx, listed, outOfSync), nil
+	return in.cluster.ListedButFenced(ctx, listed, f.outOfSync), nil
 }
 
 // merge joins the concurrent responses into one list of brokers and one of partitions.
@@ -132,6 +136,7 @@ func (f *electionFacts) merge(listedButFenced []int32) {
 		up[b.NodeID] = true
 	}
 	for i, row := range f.table.rows {
+		_, row.Reassigning = f.moving[electionRowID(row)]
 		f.table.rows[i] = configured(row, f.configs, up)
 	}
 }

@@ -22,10 +22,17 @@ func electionErrors(f *electionFacts, omitted electionOmissions) []Problem {
 		all = append(all, p)
 	}
 	for _, id := range wire.SortedKeys(f.followers) {
-		if f.followers[id] == voterUnconfirmed && !isBrokerDown(f.brokers, id) {
+		target := fmt.Sprintf("node %d", id)
+		switch state := f.followers[id]; {
+		case state == followerUnconfirmed && !isBrokerDown(f.brokers, id):
 			all = append(all, Problem{
-				Code: CodeTimeout, Target: fmt.Sprintf("node %d", id),
-				Message: fmt.Sprintf("cannot confirm in time that the quorum's voter %d is up; predictions assume that it is", id),
+				Code: CodeTimeout, Target: target,
+				Message: fmt.Sprintf("cannot confirm in time that %s is up and has the latest metadata; predictions assume so", target),
+			})
+		case state == followerDown && slices.Contains(rpc.NodesOf(f.live), id):
+			all = append(all, Problem{
+				Code: CodeUnconfirmed, Target: target,
+				Message: fmt.Sprintf("%s is listed as a live broker, but does not fetch the metadata log; predictions assume that its broker is up; try again once it has recovered or been fenced", target),
 			})
 		}
 	}
@@ -48,11 +55,32 @@ func electionErrors(f *electionFacts, omitted electionOmissions) []Problem {
 	return all
 }
 
+// verdictErrors describes what else a verdict lacks. Callers that only need new leaders can do without it.
+func (in *Inspector) verdictErrors(f *electionFacts) []Problem {
+	all := in.configProblems(f, "it is unknown which of their partitions fall below min.insync.replicas")
+	switch {
+	case len(f.hidden) > 0:
+		all = append(all, Problem{
+			Code: CodeNotAuthorized, Target: problem.Cluster,
+			Message: fmt.Sprintf("predictions omit the topics %s: not authorized; requires the ACL DESCRIBE on all topics", problem.FewOf(f.hidden)),
+		})
+	case f.hiddenErr != nil:
+		all = append(all, problem.From(f.hiddenErr, problem.Cluster, "determine whether ACLs hide topics", "DESCRIBE on all topics"))
+	}
+	if f.movingErr != nil && f.quorum != nil {
+		all = append(all, Problem{Code: CodeUnconfirmed, Target: problem.Cluster, Cause: f.movingErr, Message: "it is unknown whether partitions are being reassigned; try again"})
+	}
+	return all
+}
+
 // electionWarnings describes the assumptions that predictions make.
 func electionWarnings(f *electionFacts, omitted electionOmissions) []Problem {
 	all := slices.Clone(f.table.warnings)
 	if f.fencedErr != nil {
 		all = append(all, problem.From(f.fencedErr, problem.Cluster, "list the fenced brokers with DescribeCluster", "DESCRIBE on the cluster"))
+	}
+	if f.quorum != nil {
+		all = append(all, replacedVoters(f.quorum)...)
 	}
 	if f.elrErr != nil {
 		all = append(all, problem.From(f.elrErr, problem.Cluster, "determine whether eligible leader replicas (KIP-966) are enabled (predictions assume so if any partition has one)", "none"))

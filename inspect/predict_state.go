@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"context"
+	"slices"
 
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
@@ -18,13 +19,12 @@ const maxReplicas = 1000
 //
 // It requires DESCRIBE on the cluster (for the quorum), on each topic and on each group, and
 // DESCRIBE_CONFIGS on each topic. If a topic's configs are denied or not read (see [SkipTopicConfigs]
-// and [ReadTopicConfigs]), its MinISR and Unclean are unset, with a warning. Brokers silently omit
-// unauthorized topics and groups. If the quorum cannot be read, Errors says so, and predictions
-// assume that it keeps its majority.
+// and [ReadTopicConfigs]), its MinISR and Unclean are unset, with a warning. Unauthorized topics and
+// groups are omitted. If the quorum cannot be read, Errors says so. [predict.Cluster.Doubts] has all
+// errors, unknown configs and omitted topics, so no verdict is then safe.
 //
-// Reassignments in progress cause the warning [CodeReassigning], because predictions do not model
-// their completion. Offline partitions of __consumer_offsets cause the warning [CodeNoLeader],
-// because their groups cannot be listed.
+// It warns of reassignments ([CodeReassigning]), of voters with a new disk ([CodeVoterReplaced]), and of
+// offline partitions of __consumer_offsets, whose groups cannot be listed ([CodeNoLeader]).
 //
 // In ZooKeeper mode there is no quorum. Errors then has [CodeUnsupported], and predictions omit the
 // controller. They still cover partition leaders, because ZooKeeper mode uses the same election
@@ -35,8 +35,8 @@ const maxReplicas = 1000
 //   - During a migration from ZooKeeper, the metadata can list fenced brokers. A broker is then
 //     assumed to be down if it does not respond and has left every ISR.
 //   - A broker that is down is assumed to have crashed rather than shut down cleanly.
-//   - A quorum voter is up if it is seen to fetch twice, which takes about a second. It is down if
-//     it has not fetched for 2 s.
+//   - A node is up if it fetches the metadata log twice and has caught up, which takes about a second.
+//     A voter is down if it has not fetched for 2 s, and unconfirmed if its broker is fenced or in no ISR.
 //   - The controller is assumed to have the same configuration as the responding broker.
 //
 // KRaft before Kafka 3.9 ignores unclean.leader.election.enable. On such a cluster, ElectionState
@@ -49,7 +49,7 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 	return answer, err
 }
 
-// electionState leaves the problems with topic configs to the caller.
+// electionState reports the verdictErrors only as doubts.
 func (in *Inspector) electionState(ctx context.Context) (Answer[predict.Cluster], *electionFacts, error) {
 	answer := newAnswer[predict.Cluster]()
 	in, lookups := in.trackLookups()
@@ -69,6 +69,9 @@ func (in *Inspector) electionState(ctx context.Context) (Answer[predict.Cluster]
 	answer.warn(lookups.Warnings()...)
 	answer.missing(electionErrors(facts, omitted)...)
 	answer.warn(electionWarnings(facts, omitted)...)
+	for _, p := range slices.Concat(answer.Errors, in.verdictErrors(facts)) {
+		answer.Data.Doubts = append(answer.Data.Doubts, p.Message)
+	}
 	return answer, facts, nil
 }
 
@@ -98,7 +101,7 @@ func decideElectionState(f *electionFacts) (predict.Cluster, electionOmissions) 
 	}
 	if f.quorum != nil {
 		c.Controller = wire.Known(f.quorum.LeaderID)
-		c.Voters = votersFrom(f.quorum, c.Brokers, f.followers)
+		c.Voters = votersFrom(f)
 		c.Observers = observersFrom(f.quorum, c.Brokers)
 	}
 	c.Groups, omitted.groups = placeGroups(wire.SortedKeys(f.groups.Groups), f.offsets, c.Partitions)

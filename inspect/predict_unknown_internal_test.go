@@ -10,7 +10,9 @@ import (
 // predictWithoutGuesses predicts the steps for partitions on the brokers 1 and 2.
 func predictWithoutGuesses(t *testing.T, c predict.Cluster, doubtsUnclean bool, steps ...predict.Step) predict.Outcome {
 	t.Helper()
-	c.Brokers = []predict.Broker{{ID: 1}, {ID: 2}}
+	if c.Brokers == nil {
+		c.Brokers = []predict.Broker{{ID: 1}, {ID: 2}}
+	}
 	run := func(c predict.Cluster) (predict.Rolling, error) {
 		outcome, err := predict.Run(c, steps...)
 		return predict.Rolling{Outcome: outcome}, err
@@ -40,6 +42,19 @@ func TestPredictionsDoNotGuessUncleanElections(t *testing.T) {
 		got := predictWithoutGuesses(t, c, true, predict.Crash(1))
 		if !slices.Equal(got.Partitions[0].Alternatives, test.want) || !slices.Equal(got.Coordinators[0].Alternatives, test.want) {
 			t.Errorf("%s: got %+v and %+v, want the alternatives %v", name, got.Partitions, got.Coordinators, test.want)
+		}
+	}
+}
+
+func TestPredictionsDoubtAReturnThatMayElectUncleanly(t *testing.T) {
+	c := predict.Cluster{
+		Brokers:    []predict.Broker{{ID: 1, Down: true, Fenced: true}, {ID: 2, Down: true, Fenced: true}},
+		Voters:     []predict.Voter{{ID: 9}},
+		Partitions: []predict.Partition{{Topic: "a", Leader: predict.NoLeader, Replicas: []int32{1, 2}, ISR: []int32{1}, MinISR: 1}},
+	}
+	for node, want := range map[int32]predict.Safety{1: predict.Safe, 2: predict.Unknown} {
+		if got := predictWithoutGuesses(t, c, true, predict.Return(node)).Verdict; got.Safety != want {
+			t.Errorf("broker %d returns: got %v, want %s", node, got, want)
 		}
 	}
 }

@@ -158,8 +158,8 @@ func impactOf(t *testing.T, g harness.Groupctl, broker int32) predicted {
 		t.Errorf("got %+v, want the impact schema and no errors", a)
 	}
 	g.Run(t, 4, &p, args...)
-	if got := slices.Sorted(maps.Keys(fields)); !slices.Equal(got, []string{"controller", "coordinators", "offline", "partitions", "underMinIsr"}) {
-		t.Errorf("got the fields %v, want controller, coordinators, offline, partitions and underMinIsr", got)
+	if got := slices.Sorted(maps.Keys(fields)); !slices.Equal(got, []string{"controller", "coordinators", "offline", "partitions", "underMinIsr", "verdict"}) {
+		t.Errorf("got the fields %v, want controller, coordinators, offline, partitions, underMinIsr and verdict", got)
 	}
 	for part, names := range map[string][]string{
 		"partitions":   {"topic", "partition", "from", "to", "reason"},

@@ -150,8 +150,8 @@ func TestImpactOfARollingRestart(t *testing.T) {
 			}
 		}
 		result = fake.run(t, "-o", "json", "impact", "--brokers-down", "0")
-		if data := parse(t, result.stdout).Data.(map[string]any); len(data) != 5 {
-			t.Errorf("got %v, want 5 fields and no rounds", data)
+		if data := parse(t, result.stdout).Data.(map[string]any); len(data) != 6 {
+			t.Errorf("got %v, want 6 fields and no rounds", data)
 		}
 	})
 }

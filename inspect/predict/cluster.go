@@ -11,7 +11,7 @@ type Cluster struct {
 	// permanently down.
 	Brokers []Broker
 	// Voters are the members of the controller quorum. If nil, the quorum is assumed to keep its
-	// majority.
+	// majority, and no verdict is [Safe].
 	Voters []Voter
 	// Observers are controllers that do not vote (KIP-853). A [Step] may crash or stop an observer,
 	// but that changes no leader.
@@ -29,6 +29,9 @@ type Cluster struct {
 	Partitions []Partition
 	// Groups may be in any order. The [Outcome] lists them in the same order.
 	Groups []Group
+	// Doubts has a sentence for each part of the cluster that could not be read. With any, no
+	// verdict is [Safe].
+	Doubts []string
 }
 
 // Broker is one broker as the controller knows it.
@@ -54,6 +57,12 @@ type Broker struct {
 type Voter struct {
 	ID   int32
 	Down bool
+	// Replaced reports that the voter is down because its node has a new disk (KIP-853). A [Return]
+	// does not bring it back.
+	Replaced bool
+	// Unconfirmed reports that the voter counts as up, but may be about to exit. If the majority
+	// depends on it, the verdict is not [Safe].
+	Unconfirmed bool
 }
 
 // Partition is the state of one partition in the metadata.
@@ -79,6 +88,9 @@ type Partition struct {
 	Unclean bool
 	// FailedReplicas are replicas whose disk failed although their broker is up.
 	FailedReplicas []int32
+	// Reassigning reports that the replicas can change at any time. If a step removes one from the
+	// ISR, the verdict is not [Safe].
+	Reassigning bool
 }
 
 // Group is a group and the partition of __consumer_offsets that it belongs to.

@@ -1,9 +1,10 @@
 // Package predict simulates how a Kafka cluster reacts to broker failures, restarts and manual
 // leader elections. It reports each partition's new leader and the rule that elects it, the
 // partitions that go offline, the coordinators that move, and whether the controller quorum keeps
-// its majority.
+// its majority. A [Verdict] sums that up as safe, unsafe or unknown.
 //
 //	outcome, err := predict.Run(cluster, predict.Crash(2, 3), predict.Return(2))
+//	fmt.Println(outcome.Verdict)
 //
 // [Run] applies steps in sequence, and [Roll] simulates a rolling restart.
 //
@@ -43,7 +44,8 @@
 //
 // After each step, the model assumes that replicas catch up if their broker has returned, or their
 // partition had no leader in the metadata and now has one. Any other replica that was out of sync
-// stays out of sync, also under a new leader.
+// stays out of sync, also under a new leader. A restart may not repair a replica that lags on a live
+// broker, so a verdict that depends on it is [Unknown].
 //
 // The nodes of one step go down or return simultaneously. The controller still handles them one at
 // a time, in an unpredictable order. If that order decides the leader, [Change.Alternatives] lists
@@ -63,7 +65,7 @@
 //   - A controller node that does not fetch the metadata log for 2 s counts as down.
 //   - Topic configs are read from one broker. If they are unknown, or unclean elections depend on
 //     that broker's own config, [Change.Alternatives] has the other outcome.
-//   - A reassignment in progress is ignored, with a warning.
+//   - A reassignment in progress does not complete; see [Partition.Reassigning].
 //   - The preferred and unclean elections that the controller runs every five minutes are ignored.
 //   - If more than four replicas of a partition fail, Change.Alternatives may omit possible
 //     leaders.

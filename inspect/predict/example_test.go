@@ -31,8 +31,10 @@ func ExampleRun() {
 	}
 	fmt.Println("majority kept:", *outcome.Controller.Quorum.Kept)
 	fmt.Println(outcome.Partitions[0].To == nil, outcome.Partitions[0].Reason)
+	fmt.Println(outcome.Verdict)
 	// Output:
 	// orders-0: 3 to 1, in-sync
 	// majority kept: false
 	// true no-quorum
+	// UNSAFE: the controller quorum would lose its majority; 1 partition could go offline ("orders-0")
 }

@@ -4,6 +4,8 @@ import "slices"
 
 // Outcome is the predicted result of the steps. Its slices are never nil unless stated otherwise.
 type Outcome struct {
+	// Verdict says whether the steps are safe.
+	Verdict Verdict `json:"verdict"`
 	// Partitions lists the partitions whose leader changes, in the order of the input.
 	Partitions []Change `json:"partitions"`
 	// Coordinators lists the groups whose coordinator changes.
@@ -85,7 +87,7 @@ type Quorum struct {
 	// Majority is the number of voters required, or nil if the voters are unknown.
 	Majority *int `json:"majority"`
 	// Kept reports whether a majority of the voters is up, which leader elections require. It is
-	// nil if the voters are unknown; the model then assumes a majority.
+	// nil if the voters or their racks are unknown; the model then assumes a majority.
 	Kept *bool `json:"kept"`
 }
 
@@ -162,9 +164,9 @@ func inSync(isr []int32, brokers map[int32]*Broker) int {
 	return n
 }
 
-func (s *simulation) outcome() Outcome {
+func (s *simulation) outcome(verdict Verdict) Outcome {
 	o := Outcome{
-		Partitions: []Change{}, Coordinators: []CoordinatorChange{},
+		Verdict: verdict, Partitions: []Change{}, Coordinators: []CoordinatorChange{},
 		Offline: []OfflinePartition{}, UnderMinISR: []UnderMinISR{}, Elections: s.elections, Idle: s.idle,
 	}
 	if o.Elections == nil {
@@ -173,15 +175,11 @@ func (s *simulation) outcome() Outcome {
 	if o.Idle == nil {
 		o.Idle = []Idle{}
 	}
-	was := make(map[int32]*Broker, len(s.before.Brokers))
-	for i := range s.before.Brokers {
-		was[s.before.Brokers[i].ID] = &s.before.Brokers[i]
-	}
 	coordinators := map[int32]*Change{}
 	for i := range s.partitions {
 		p := &s.partitions[i]
 		before, after := p.fixed, p.states[0]
-		from, to := serving(before.Leader, was), serving(after.leader, s.brokers)
+		from, to := serving(before.Leader, s.initial), serving(after.leader, s.brokers)
 		change := Change{TopicPartition: p.name(), From: broker(from), To: broker(to), Reason: after.rule, Alternatives: []int32{}}
 		if to == NoLeader && after.leader != NoLeader {
 			change.Reason = RuleNoQuorum
@@ -202,7 +200,7 @@ func (s *simulation) outcome() Outcome {
 			o.Offline = append(o.Offline, OfflinePartition{p.name(), from == NoLeader})
 		}
 		if n := inSync(after.isr, s.brokers); n < p.minISR {
-			o.UnderMinISR = append(o.UnderMinISR, UnderMinISR{p.name(), n, p.minISR, inSync(before.ISR, was) < p.minISR})
+			o.UnderMinISR = append(o.UnderMinISR, UnderMinISR{p.name(), n, p.minISR, inSync(before.ISR, s.initial) < p.minISR})
 		}
 	}
 	for _, group := range s.before.Groups {
@@ -217,7 +215,7 @@ func (s *simulation) outcome() Outcome {
 
 func (s *simulation) controller() Controller {
 	c := Controller{From: s.before.Controller}
-	if len(s.before.Voters) == 0 {
+	if len(s.before.Voters) == 0 || (s.isQuorumUnknown && s.hasQuorum()) {
 		return c
 	}
 	kept, majority := s.hasQuorum(), len(s.voters)/2+1

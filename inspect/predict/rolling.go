@@ -6,7 +6,8 @@ import (
 )
 
 // Rolling is the predicted result of a rolling restart. The embedded Outcome is the combined effect
-// of all steps, after every node has returned. Rounds has the effect of each step.
+// of all steps, after every node has returned, and its Verdict covers the whole restart. Rounds has
+// the effect of each step.
 type Rolling struct {
 	Outcome
 	// Rounds has one entry for each step passed to [Roll], in order.
@@ -33,7 +34,7 @@ func Roll(c Cluster, steps ...Step) (Rolling, error) {
 	idle := []Idle{}
 	now := c
 	for i, step := range steps {
-		if step.kind != crash && step.kind != stop {
+		if !step.takesDown() {
 			panic("predict: every step of a rolling restart must stop or crash nodes")
 		}
 		step, err := newSimulation(now).resolve(step)

@@ -25,6 +25,7 @@ const maxNamed = 20
 // 100,000 partitions.
 func Run(c Cluster, steps ...Step) (Outcome, error) {
 	s := newSimulation(c)
+	judge := newJudge(s)
 	for i, step := range steps {
 		step, err := s.resolve(step)
 		if err != nil && len(steps) > 1 {
@@ -35,27 +36,31 @@ func Run(c Cluster, steps ...Step) (Outcome, error) {
 		}
 		s.noteIdle(i+1, step)
 		s.apply(step)
+		judge.add(step)
 	}
-	return s.outcome(), nil
+	return s.outcome(judge.verdict()), nil
 }
 
 // resolve expands racks to their brokers, removes duplicates, and rejects
 // unknown nodes and racks.
 func (s *simulation) resolve(step Step) (Step, error) {
+	if step.kind == crash && len(step.racks) > 0 {
+		step.omitsVoters = s.omitsVoters(step.nodes)
+	}
 	named := step.nodes
 	for _, rack := range step.racks {
 		brokers := s.before.InRack(rack)
 		if racks := s.before.racks(); len(brokers) == 0 && len(racks) == 0 {
 			return step, fmt.Errorf("%w as %q; no broker has a rack (broker.rack)", ErrUnknownRack, rack)
 		} else if len(brokers) == 0 {
-			return step, fmt.Errorf("%w as %q; choose from %s", ErrUnknownRack, rack, list(racks, "%q"))
+			return step, fmt.Errorf("%w as %q; choose from %s", ErrUnknownRack, rack, list(racks, "%q", maxNamed))
 		}
 		named = append(slices.Clone(named), brokers...)
 	}
 	step.nodes = nil
 	for _, node := range named {
 		if !s.knows(node) {
-			return step, fmt.Errorf("%w as %d; choose from %s", ErrUnknownNode, node, list(s.ids(), "%d"))
+			return step, fmt.Errorf("%w as %d; choose from %s", ErrUnknownNode, node, list(s.ids(), "%d", maxNamed))
 		}
 		if !slices.Contains(step.nodes, node) {
 			step.nodes = append(step.nodes, node)
@@ -64,10 +69,25 @@ func (s *simulation) resolve(step Step) (Step, error) {
 	return step, nil
 }
 
+// omitsVoters reports whether the quorum has dedicated controllers, and the user has taken no voter
+// down: neither with the named nodes, nor in an earlier step.
+func (s *simulation) omitsVoters(named []int32) bool {
+	hasDedicated := false
+	for _, was := range s.before.Voters {
+		isDedicated := s.brokers[was.ID] == nil
+		wentDown := isDedicated && s.voters[was.ID].Down && !was.Down
+		if wentDown || slices.Contains(named, was.ID) {
+			return false
+		}
+		hasDedicated = hasDedicated || isDedicated
+	}
+	return hasDedicated
+}
+
 // list formats the first items and counts the rest.
-func list[T any](all []T, verb string) string {
+func list[T any](all []T, verb string, limit int) string {
 	var texts []string
-	for _, one := range all[:min(len(all), maxNamed)] {
+	for _, one := range all[:min(len(all), limit)] {
 		texts = append(texts, fmt.Sprintf(verb, one))
 	}
 	text := strings.Join(texts, ", ")
@@ -82,7 +102,7 @@ func list[T any](all []T, verb string) string {
 
 // noteIdle records the nodes that are already in the step's target state.
 func (s *simulation) noteIdle(number int, step Step) {
-	down := step.kind == crash || step.kind == stop
+	down := step.takesDown()
 	if !down && step.kind != comeBack {
 		return
 	}
@@ -97,6 +117,7 @@ func (s *simulation) noteIdle(number int, step Step) {
 // simulation is the mutable cluster state during a Run.
 type simulation struct {
 	before     Cluster
+	initial    map[int32]*Broker // the brokers of before
 	brokers    map[int32]*Broker
 	voters     map[int32]*Voter
 	elr        bool
@@ -106,6 +127,8 @@ type simulation struct {
 	// controllerFailed is whether the active controller went down or lost its
 	// majority.
 	controllerFailed bool
+	// isQuorumUnknown is whether unknown voters may have gone down.
+	isQuorumUnknown bool
 }
 
 // simulated holds all possible states of a partition. The first results from
@@ -127,8 +150,9 @@ const maxStates = 64
 func newSimulation(c Cluster) *simulation {
 	// Negative IDs mean "none" in Kafka.
 	c.Brokers = slices.DeleteFunc(slices.Clone(c.Brokers), func(b Broker) bool { return b.ID < 0 })
-	s := &simulation{before: c, brokers: map[int32]*Broker{}, voters: map[int32]*Voter{}, elr: c.ELR}
-	for _, b := range c.Brokers {
+	s := &simulation{before: c, initial: map[int32]*Broker{}, brokers: map[int32]*Broker{}, voters: map[int32]*Voter{}, elr: c.ELR}
+	for i, b := range c.Brokers {
+		s.initial[b.ID] = &c.Brokers[i]
 		s.brokers[b.ID] = &b
 	}
 	for _, v := range c.Voters {
@@ -187,6 +211,7 @@ func (s *simulation) apply(step Step) {
 	switch step.kind {
 	case crash:
 		s.takeDown(step.nodes, false)
+		s.isQuorumUnknown = s.isQuorumUnknown || step.omitsVoters
 	case stop:
 		// Brokers shut down before the voters do, so the current quorum applies.
 		s.takeDown(step.nodes, s.hasQuorum())
@@ -244,7 +269,7 @@ func (s *simulation) unnoticed(first []int32) []int32 {
 // yet.
 func (s *simulation) bringBack(nodes []int32) {
 	for _, node := range nodes {
-		if v := s.voters[node]; v != nil {
+		if v := s.voters[node]; v != nil && !v.Replaced {
 			v.Down = false
 		}
 		if b := s.brokers[node]; b != nil && b.Down {

@@ -10,7 +10,11 @@ type Step struct {
 	racks      []string
 	partitions []TopicPartition
 	all        bool
+	// omitsVoters is set by resolve if racks crash, and their dedicated controllers are unknown.
+	omitsVoters bool
 }
+
+func (s Step) takesDown() bool { return s.kind == crash || s.kind == stop }
 
 type stepKind int
 
@@ -45,9 +49,11 @@ func Crash(nodes ...int32) Step { return Step{kind: crash, nodes: nodes} }
 func Stop(nodes ...int32) Step { return Step{kind: stop, nodes: nodes} }
 
 // CrashRacks is [Crash] for all brokers in the racks, as when an availability zone fails.
+// Dedicated controllers report no rack, so crash those of the racks too, with [Both] or in an earlier
+// step. Otherwise the quorum is unknown.
 func CrashRacks(racks ...string) Step { return Step{kind: crash, racks: racks} }
 
-// StopRacks is [Stop] for all brokers of the racks, at once.
+// StopRacks is [Stop] for all brokers of the racks, at once. Dedicated controllers keep running.
 func StopRacks(racks ...string) Step { return Step{kind: stop, racks: racks} }
 
 // Both combines two steps of the same kind into one simultaneous step, such as a crash of nodes and

@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"errors"
 	"fmt"
 	"runtime"
 	"slices"
@@ -232,7 +233,7 @@ func TestVotersAreUpIfTheyKeepFetching(t *testing.T) {
 					})
 				})
 				answer, err := inspect.New(newClient(t, fake)).ElectionState(testContext(t))
-				if want := []predict.Voter{{ID: 1}, {ID: 2}, {ID: voter.id, Down: voter.down}}; err != nil || !slices.Equal(answer.Data.Voters, want) {
+				if want := []predict.Voter{{ID: 1}, {ID: 2}, {ID: voter.id, Down: voter.down, Unconfirmed: voter.id == 7 && !voter.down}}; err != nil || !slices.Equal(answer.Data.Voters, want) {
 					t.Errorf("got error %v, voters %+v, errors %+v; want %+v", err, answer.Data.Voters, answer.Errors, want)
 				}
 			})
@@ -252,7 +253,7 @@ func TestElectionStateFollowsAChangeOfController(t *testing.T) {
 						passed := time.Since(began)
 						answer := quorumResponse(func(_ *kmsg.DescribeQuorumResponse, p *kmsg.DescribeQuorumResponseTopicPartition) {
 							for i, id := range []int32{1, 2, 9} {
-								p.CurrentVoters[i].ReplicaID = id
+								p.CurrentVoters[i].ReplicaID, p.CurrentVoters[i].LogEndOffset = id, 100
 								p.CurrentVoters[i].LastFetchTimestamp = 1_000_000 + passed.Milliseconds()
 							}
 							if passed < 300*time.Millisecond {
@@ -353,7 +354,7 @@ func TestPredictUsesTheClusterState(t *testing.T) {
 		}
 
 		answer, err = inspect.New(newClient(t, fake)).Predict(testContext(t), predict.Crash(4))
-		if err != nil || answer.Data.Partitions != nil || len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeNodeNotFound ||
+		if !errors.Is(err, predict.ErrUnknownNode) || answer.Data.Partitions != nil || len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeNodeNotFound ||
 			!strings.Contains(answer.Errors[0].Message, "no such node as 4; choose from 0, 1, 2, 7, 9") {
 			t.Errorf("unknown node: got error %v, answer %+v; want no prediction and NODE_NOT_FOUND with the choices", err, answer)
 		}
@@ -377,7 +378,7 @@ func TestPredictRolling(t *testing.T) {
 			t.Errorf("got warnings %+v, want one that node 7 is already down", answer.Warnings)
 		}
 		answer, err = inspect.New(newClient(t, fake)).PredictRolling(testContext(t), predict.Stop(0), predict.Stop(4))
-		if err != nil || answer.Data.Rounds != nil || len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeNodeNotFound {
+		if !errors.Is(err, predict.ErrUnknownNode) || answer.Data.Rounds != nil || len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeNodeNotFound {
 			t.Errorf("unknown node: got error %v, answer %+v; want no prediction and NODE_NOT_FOUND", err, answer)
 		}
 	})

@@ -222,22 +222,27 @@ func (cluster *Cluster) IgnoresUnclean(ctx context.Context) bool {
 	return newest == 0 || newest == 1
 }
 
-// Fetched returns a voter's last fetch time in Unix milliseconds, or -1 if unknown.
-func (q *QuorumPartition) Fetched(voter int32) int64 {
-	for _, v := range q.CurrentVoters {
-		if v.ReplicaID == voter {
-			return v.LastFetchTimestamp
+// A QuorumReplica is the replication state of one directory of a node.
+type QuorumReplica = kmsg.DescribeQuorumResponseTopicPartitionReplicaState
+
+// Latest returns the state of a node's directory that fetched last, as a voter or an observer. Its fetch time and
+// log end offset are -1 if unknown.
+func (q *QuorumPartition) Latest(node int32) QuorumReplica {
+	latest := QuorumReplica{ReplicaID: node, LogEndOffset: -1, LastFetchTimestamp: -1}
+	for _, r := range slices.Concat(q.CurrentVoters, q.Observers) {
+		if r.ReplicaID == node && r.LastFetchTimestamp > latest.LastFetchTimestamp {
+			latest = r
 		}
 	}
-	return -1
+	return latest
 }
 
-// Silence returns the milliseconds since a voter's last fetch, or false if the response has no
+// Silence returns the milliseconds since a replica's last fetch, or false if the response has no
 // timestamps.
-func (q *QuorumPartition) Silence(voter int32) (int64, bool) {
+func (q *QuorumPartition) Silence(replica QuorumReplica) (int64, bool) {
 	now := int64(-1)
 	for _, node := range slices.Concat(q.CurrentVoters, q.Observers) {
 		now = max(now, node.LastFetchTimestamp) // some versions send no time for the controller
 	}
-	return now - q.Fetched(voter), now >= 0
+	return now - replica.LastFetchTimestamp, now >= 0
 }

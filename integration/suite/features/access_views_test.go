@@ -226,7 +226,7 @@ var withoutRight = map[string]map[string]struct{ holds, acl string }{
 		"all groups":        {"5 groups, members: 2, leader: 2, lag: 0", `DESCRIBE on the topic "orders"`},
 		"explained":         {completeExplanation, `DESCRIBE on the topics "orders"`},
 		"explained streams": {`state: "", from: [log]`, `DESCRIBE on all topics of the group "streamers"`},
-		"impact":            {"partitions: 0, coordinators: 5, quorum: false", ""},
+		"impact":            {"partitions: 0, coordinators: 5, quorum: false", `omit the topics "orders"`},
 		"elections":         {"partitions: 0", `DESCRIBE on the topic "orders"`},
 	},
 	"configs": {
@@ -271,11 +271,17 @@ var withoutRight = map[string]map[string]struct{ holds, acl string }{
 		"explained streams": {`state: "", from: [log]`, `DESCRIBE on the group "streamers"`},
 	},
 	"transaction": {"transactions": {"partition: true, leader: true, coordinator: false", `DESCRIBE on the transactional id "writer"`}},
-	"txnTopic":    {"transactions": {noCoordinator, "DESCRIBE on the topic __transaction_state"}},
+	"txnTopic": {
+		"transactions": {noCoordinator, "DESCRIBE on the topic __transaction_state"},
+		"impact":       {completeImpact, `omit the topics "__transaction_state"`},
+	},
 	"clusterAction": {
 		"shares": {"partition: true, leader: true, coordinator: false", "CLUSTER_ACTION on the cluster"},
 	},
-	"shareTopic": {"shares": {noCoordinator, "DESCRIBE on the topic __share_group_state"}},
+	"shareTopic": {
+		"shares": {noCoordinator, "DESCRIBE on the topic __share_group_state"},
+		"impact": {completeImpact, `omit the topics "__share_group_state"`},
+	},
 	noRights: {
 		"controller":        {"nothing", "DESCRIBE on the cluster"},
 		"partitions":        {"0 partitions, 0 led, 0 with min ISR", `DESCRIBE on the topic "orders"`},
