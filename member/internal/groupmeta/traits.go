@@ -36,6 +36,7 @@ func ApplyTraits(t memberbytes.Traits, m *assign.Member) {
 	m.MaxWeight = t.MaxWeight
 	m.Labels = t.Labels
 	m.Draining = t.Draining
+	m.Refused = nil
 	if refused := memberbytes.Refused(t.Labels); refused != nil {
 		m.Refused = List(refused)
 	}
