@@ -71,6 +71,29 @@ func TestASuccessorWaitsForALeaseThatItCannotSee(t *testing.T) {
 	}
 }
 
+// The former leader keeps kgo's interval of 3 s, whereas its successor waits for only 2 s. As in every scenario, the
+// terms must not overlap.
+func TestTakeoverFromARemovedLeaderWithSlowHeartbeats(t *testing.T) {
+	slowToStop := member.HooksConfig{Lead: func(ctx context.Context, _ member.Term) error {
+		<-ctx.Done()
+		time.Sleep(900 * time.Millisecond)
+		return nil
+	}}
+	for phase := time.Duration(0); phase < 3*time.Second; phase += 750 * time.Millisecond {
+		simulate(t, Setup{}, func(t *T, c *Cluster) {
+			former := c.Host("former").Hook(slowToStop)
+			awaitLeader(t, former)
+			successor := c.Host("successor").Join(member.Config{}, nil)
+			time.Sleep(time.Minute + phase)
+			removeMember(t, c, idOf(former))
+			time.Sleep(10 * time.Second)
+			if !successor.Leading() {
+				t.Errorf("the successor is %s, want it to lead", successor.State())
+			}
+		})
+	}
+}
+
 // removeMember removes a member from the group, as an administrator can.
 func removeMember(t *T, c *Cluster, id string) {
 	t.Helper()

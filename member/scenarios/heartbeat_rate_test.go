@@ -24,30 +24,50 @@ func (c *heartbeatCounter) watch(kafka *membertest.Kafka) {
 	})
 }
 
-func TestHeartbeatsOfALeaderAreAtMostFourPerSecond(t *testing.T) {
-	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
-		kafka.CreateTopic("t", 2)
-		cfg := member.Config{Group: "g", Topics: []string{"t"}}
-		cfg.Lead = leadUntilCanceled
-		kafka.Start(cfg, ignore)
-		time.Sleep(20*time.Second + time.Millisecond)
-		var counter heartbeatCounter
-		counter.watch(kafka)
-		time.Sleep(30 * time.Second)
-		if got := counter.sent.Load(); got < 3*30 || got > 4*30 {
-			t.Errorf("got %d heartbeats in 30 s, want 3 to 4 per second", got)
-		}
-	})
+func TestHeartbeatsPerMinute(t *testing.T) {
+	type between struct{ least, most int32 } // of two simultaneous heartbeats, one may replace the other
+	chosen := []kgo.Opt{kgo.HeartbeatInterval(3 * time.Second)}
+	for name, c := range map[string]struct {
+		lead         bool
+		opts         []kgo.Opt
+		burst, quiet between
+	}{
+		"default":                 {false, nil, between{240, 260}, between{40, 40}},
+		"with Lead":               {true, nil, between{240, 260}, between{120, 140}},
+		"chosen interval":         {false, chosen, between{40, 60}, between{40, 60}}, // of kgo, the handlers' lease and the term
+		"chosen interval, a term": {true, chosen, between{140, 160}, between{140, 160}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+				kafka.CreateTopic("t", 2)
+				cfg := member.Config{Group: "g", Topics: []string{"t"}, Client: c.opts}
+				if c.lead {
+					cfg.Lead = leadUntilCanceled
+				}
+				kafka.Start(cfg, ignore)
+				var counter heartbeatCounter
+				counter.watch(kafka)
+				for _, want := range []between{c.burst, c.quiet} {
+					time.Sleep(45*time.Second + time.Millisecond)
+					counter.sent.Store(0)
+					time.Sleep(time.Minute)
+					if got := counter.sent.Load(); got < want.least || got > want.most {
+						t.Errorf("got %d heartbeats in a minute, want %d to %d", got, want.least, want.most)
+					}
+				}
+			})
+		})
+	}
 }
 
-func TestHeartbeatsAreFastOnlyByDefault(t *testing.T) {
+func TestHeartbeatIntervalOfKgo(t *testing.T) {
 	const ms = time.Millisecond
 	for name, c := range map[string]struct {
 		protocol       member.GroupProtocol
 		opts           []kgo.Opt
 		interval, pace time.Duration
 	}{
-		"default":       {member.ClassicProtocol, nil, 500 * ms, 3000 * ms},
+		"default":       {member.ClassicProtocol, nil, 3000 * ms, 3000 * ms},
 		"short session": {member.ClassicProtocol, []kgo.Opt{kgo.SessionTimeout(2 * time.Second)}, 200 * ms, 3000 * ms},
 		"chosen":        {member.ClassicProtocol, []kgo.Opt{kgo.HeartbeatInterval(500 * ms)}, 500 * ms, 500 * ms},
 		"KIP-848":       {member.ConsumerProtocol, nil, 3000 * ms, 3000 * ms},

@@ -31,6 +31,7 @@ type coordinator struct {
 	pendingSince time.Time // since when there have been any
 	responded    time.Time // when it last responded
 	heartbeat    roundTrip // the last one that it responded to
+	throttled    time.Time // when it last throttled a classic heartbeat, ours or kgo's
 	handshake    roundTrip // the last one that probeCoordinator completed
 }
 
@@ -46,8 +47,6 @@ var ErrUnavailable = errors.New("the coordinator is unavailable")
 type Route struct {
 	Channel  *Channel
 	Priority Priority
-	// MaxAge lets Renew reuse the response to a successful heartbeat that was sent less than this long ago.
-	MaxAge time.Duration
 }
 
 // Coordinator returns the route for a priority.
@@ -150,6 +149,9 @@ func (r Route) try(ctx context.Context, req kmsg.Request) (Response, <-chan stru
 		if r.Priority == Urgent {
 			co.heartbeat = roundTrip{resp.Sent, time.Since(resp.Sent)}
 		}
+		if heartbeat, ok := resp.Response.(*kmsg.HeartbeatResponse); ok && heartbeat.ThrottleMillis > 0 {
+			co.throttled = time.Now()
+		}
 	})
 	if err != nil && changed.Err() != nil {
 		err = errMoved
@@ -170,6 +172,16 @@ func (c *Channel) IsSlow() (slow bool) {
 		slow = co.heartbeat.took > c.settings.Session/4 && time.Since(co.heartbeat.sent) < 2*c.settings.Session
 	})
 	return slow
+}
+
+// throttleMemory exceeds the default window over which brokers measure a quota.
+const throttleMemory = time.Minute
+
+// IsThrottled reports whether the coordinator has recently throttled a classic heartbeat. Only a request quota does
+// that; a throttled fetch may be due to a byte quota, for which heartbeats cost nothing.
+func (c *Channel) IsThrottled() (throttled bool) {
+	c.update(func(co *coordinator) { throttled = time.Since(co.throttled) < throttleMemory })
+	return throttled
 }
 
 func (c *Channel) current() (_ Broker, changed context.Context, failure error) {

@@ -140,10 +140,9 @@ func TestRenewSharesOnlyAnEqualHeartbeat(t *testing.T) {
 	}
 }
 
-func TestRenewDoesNotReuseARejection(t *testing.T) {
+func TestRenewDoesNotReuseAResponse(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
 		route := r.Coordinator(Urgent)
-		route.MaxAge = time.Second
 		renew := func() time.Time {
 			resp, err := route.Renew(t.Context(), &kmsg.HeartbeatRequest{Group: "g", MemberID: "unknown", Generation: 1})
 			if err != nil {

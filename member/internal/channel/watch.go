@@ -167,6 +167,9 @@ func (c *Channel) Finished(resp kgox.GroupResponse) {
 			working = g.broker
 		}
 	})
+	if resp.Throttled {
+		c.update(func(co *coordinator) { co.throttled = time.Now() })
+	}
 	if working != (Broker{}) { // a lookup may have reached a broker with old metadata
 		c.found(working, nil)
 	}

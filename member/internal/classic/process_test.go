@@ -32,6 +32,7 @@ const (
 	sessionTimeout   = 10 * time.Second
 	rebalanceTimeout = 30 * time.Second
 	heartbeat        = time.Second
+	termHeartbeat    = 500 * time.Millisecond // with Lead
 
 	margin         = sessionTimeout / 10
 	sessionLease   = sessionTimeout - margin

@@ -52,7 +52,7 @@ func TestRejoinTimes(t *testing.T) {
 			rebalancing := reply{Err: kerr.RebalanceInProgress}
 			p.Reply(kmsg.Heartbeat, rebalancing, rebalancing, reply{})
 			p.Reply(kmsg.JoinGroup, reply{Delay: slow})
-		}, times{heartbeat}, ""},
+		}, times{termHeartbeat}, ""},
 		"a late heartbeat finds an earlier rebalance": {func(p *process) { _ = p.InterpretHeartbeat(0, lease.ErrRebalancing) }, nil, ""},
 	} {
 		runProcess(t, name, func(t *testing.T, p *process) {

@@ -76,8 +76,8 @@ func TestTermEndsByTheResultOfItsHeartbeats(t *testing.T) {
 			cause  error
 		}{
 			{kerr.RebalanceInProgress, rebalanceLease, lease.ErrExpired},
-			{kerr.UnknownMemberID, heartbeat + delay, lease.ErrLost},
-			{kerr.FencedInstanceID, heartbeat + delay, lease.ErrLost},
+			{kerr.UnknownMemberID, termHeartbeat + delay, lease.ErrLost},
+			{kerr.FencedInstanceID, termHeartbeat + delay, lease.ErrLost},
 			{kerr.IllegalGeneration, sessionLease, lease.ErrExpired},
 			{kerr.NotCoordinator, sessionLease, lease.ErrExpired},
 			{kerr.CoordinatorNotAvailable, sessionLease, lease.ErrExpired},
@@ -89,7 +89,7 @@ func TestTermEndsByTheResultOfItsHeartbeats(t *testing.T) {
 				p.Reply(kmsg.JoinGroup, reply{}, lost)
 				p.Reply(kmsg.Heartbeat, reply{}, reply{Err: c.result, Delay: delay})
 				p.start()
-				p.wantEnd(p.started.Add(heartbeat+c.want), c.cause)
+				p.wantEnd(p.started.Add(termHeartbeat+c.want), c.cause)
 			})
 		}
 	}
@@ -101,7 +101,7 @@ func TestTermCountsFromTheRequestOfItsLastHeartbeat(t *testing.T) {
 			p.Reply(kmsg.JoinGroup, reply{}, lost)
 			p.Reply(kmsg.Heartbeat, reply{Err: result, Delay: slow}, lost)
 			p.start()
-			p.wantEnd(p.started.Add(heartbeat+sessionLease), lease.ErrExpired)
+			p.wantEnd(p.started.Add(termHeartbeat+sessionLease), lease.ErrExpired)
 		})
 	}
 }
@@ -122,9 +122,9 @@ func TestTermEndsIfARebalanceHangsAlthoughHeartbeatsSucceed(t *testing.T) {
 		runProcess(t, key.Name(), func(t *testing.T, p *process) {
 			p.Reply(key, reply{}, lost)
 			p.start()
-			pass(heartbeat + heartbeat/2)
+			pass(termHeartbeat + termHeartbeat/2)
 			p.rejoin()
-			p.wantEnd(p.started.Add(heartbeat+rebalanceLease), lease.ErrExpired)
+			p.wantEnd(p.started.Add(termHeartbeat+rebalanceLease), lease.ErrExpired)
 		})
 	}
 }

@@ -116,7 +116,7 @@ func TestTermWaitsForThePreviousLead(t *testing.T) {
 		p.Reply(kmsg.Heartbeat, reply{Err: kerr.UnknownMemberID}, reply{})
 		p.start()
 		pass(3 * sessionTimeout)
-		p.wantEvents(events.Leading, 0, heartbeat+p.linger)
+		p.wantEvents(events.Leading, 0, termHeartbeat+p.linger)
 		p.wantTerms(2, 2)
 	})
 }

@@ -3,7 +3,7 @@
 //
 // A [Lease] expires before the coordinator can evict the member, so work that stops
 // with the lease never overlaps with a successor's. A [Keeper] is the one heartbeat
-// loop. It renews the lease from a [Source], which is [Classic] or [Consumer] (KIP-848):
+// loop. At a [Pace], it renews the lease from a [Source], which is [Classic] or [Consumer] (KIP-848):
 //
 //	none ──Admit──► unconfirmed ──heartbeat──► valid ◄──heartbeat── suspended
 //	  ▲             (classic only)               └──expiry, ErrLost──► ┘

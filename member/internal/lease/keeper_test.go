@@ -103,7 +103,7 @@ func TestKeepEndsBeforeTheCoordinatorCanEvictTheMember(t *testing.T) {
 						l.Renew(time.Now(), nil)
 					}
 				}()
-				err := Keep(ctx, l, settings, func(ctx context.Context) (time.Time, error) {
+				err := Keep(ctx, l, Pace{Settings: settings}, func(ctx context.Context) (time.Time, error) {
 					sent := time.Now()
 					return sent, c.results(ctx, time.Since(began))
 				})
@@ -122,7 +122,7 @@ func TestKeepRepeatsALateRejectedHeartbeatBeforeTheLeaseExpires(t *testing.T) {
 		defer cancel()
 		settings := kgox.Settings{Session: 6 * time.Second, Rebalance: time.Minute, Heartbeat: 2 * time.Second}
 		heartbeats := 0
-		err := Keep(ctx, New(settings, time.Now()), settings, func(ctx context.Context) (time.Time, error) {
+		err := Keep(ctx, New(settings, time.Now()), Pace{Settings: settings}, func(ctx context.Context) (time.Time, error) {
 			sent := time.Now()
 			heartbeats++
 			xtime.Sleep(ctx, 1500*time.Millisecond)
@@ -140,7 +140,7 @@ func TestKeepRepeatsALateRejectedHeartbeatBeforeTheLeaseExpires(t *testing.T) {
 func TestKeepSendsNoHeartbeatForAnExpiredLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New(tenSeconds, time.Now().Add(-time.Hour))
-		err := Keep(t.Context(), l, tenSeconds, func(context.Context) (time.Time, error) {
+		err := Keep(t.Context(), l, Pace{Settings: tenSeconds}, func(context.Context) (time.Time, error) {
 			t.Error("got a heartbeat, want none")
 			return time.Now(), nil
 		})
@@ -218,7 +218,7 @@ func TestAKeeperSuspendsNineTenthsIntoTheSessionAndResumes(t *testing.T) {
 				l := admit(k, true)
 				ctx, cancel := context.WithCancel(t.Context())
 				var running sync.WaitGroup
-				running.Go(func() { k.Run(ctx, tenSeconds) })
+				running.Go(func() { k.Run(ctx, Pace{Settings: tenSeconds}) })
 
 				time.Sleep(39 * time.Second)
 				if err := k.Check(l); !errors.Is(err, ErrExpired) {
@@ -371,7 +371,7 @@ func TestWhenHeartbeatsAreSentAndWhichNeedProof(t *testing.T) {
 				}
 				ctx, cancel := context.WithTimeout(t.Context(), 2500*time.Millisecond)
 				defer cancel()
-				k.Run(ctx, tenSeconds)
+				k.Run(ctx, Pace{Settings: tenSeconds})
 				var got []string
 				for len(sent) > 0 {
 					got = append(got, <-sent)
@@ -391,7 +391,7 @@ func TestASlowCoordinatorGetsItsHeartbeatsEarlier(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			s := kgox.Settings{Session: 10 * time.Second, Rebalance: time.Minute, Heartbeat: 3 * time.Second}
-			err := Keep(ctx, New(s, time.Now().Add(-took)), s, func(ctx context.Context) (time.Time, error) {
+			err := Keep(ctx, New(s, time.Now().Add(-took)), Pace{Settings: s}, func(ctx context.Context) (time.Time, error) {
 				sent := time.Now()
 				xtime.Sleep(ctx, took)
 				return sent, ctx.Err()

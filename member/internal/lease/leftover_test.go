@@ -21,7 +21,7 @@ func TestLeftoverTimersInterruptTheLeaseOnce(t *testing.T) {
 			k := NewKeeper(func(ctx context.Context, _ error) (time.Time, error) {
 				return time.Now(), results(ctx, time.Since(began))
 			}, func(error) {}, func(bool) {})
-			go k.Run(t.Context(), s)
+			go k.Run(t.Context(), Pace{Settings: s})
 			k.Admit(Admission{Settings: s, Sent: time.Now(), Classic: true})
 
 			time.Sleep(14_500 * ms)

@@ -59,7 +59,11 @@ func (s *Session) classicHeartbeat(ctx context.Context, state leaseState) (sent 
 	}
 	id, _ := s.client.GroupMetadata()
 	if state == leaseValid {
-		return source.Heartbeat(ctx, id)
+		sent, result = source.Heartbeat(ctx, id)
+		if s.cfg.Classic != nil { // so that a leader's term need not send its own
+			s.cfg.Classic.Acknowledged(id, sent, result)
+		}
+		return sent, result
 	}
 
 	// Retries can take much longer than a session, and must not hide that handlers are waiting.

@@ -134,11 +134,13 @@ func TestALossEndsTheLeaseAndIsReportedOnce(t *testing.T) {
 		inGroup(t, c.rejection.Message, c.protocol, func(t *testing.T, g *group) {
 			m := g.join()
 			l, _ := m.Lease()
-			id, count := m.id(), 2 // the member's heartbeat, and that of kgo
-			if c.protocol == kip848 {
-				count = 1
-			}
-			g.fail(c.rejection, count, kmsg.Heartbeat, kmsg.ConsumerGroupHeartbeat)
+			id := m.id()
+			g.fail(c.rejection, 1, kmsg.ConsumerGroupHeartbeat)
+			rejection := g.fail(c.rejection, -1, kmsg.Heartbeat) // the member's heartbeats, and those of kgo
+			intercept(g, func(*kmsg.JoinGroupRequest) kmsg.Response {
+				rejection.Remove()
+				return nil
+			})
 			pass(2 * timeout) // the fake coordinator keeps the old member for a session
 			if err := m.CheckLease(l); !errors.Is(err, lease.ErrLost) {
 				t.Errorf("CheckLease returned %v for the old lease, want ErrLost", err)

@@ -1,0 +1,86 @@
+package lease
+
+import (
+	"time"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+)
+
+const (
+	// burstLength is how long after a rebalance the next one is likely, because deploys come in bursts.
+	burstLength = 2 * time.Minute
+
+	// firstPoll is the delay of the first heartbeat after a cooperative rebalance. A second rebalance
+	// follows as soon as members have revoked the moving partitions, which nobody consumes until it ends.
+	// So the delay starts short, and doubles.
+	firstPoll = 25 * time.Millisecond
+)
+
+// A Purpose is what a keeper's heartbeats achieve, besides renewing its lease.
+type Purpose int
+
+const (
+	// RenewOnly is for an election, or a term without Lead.
+	RenewOnly Purpose = iota
+	// NoticeRebalances is for handlers. Moving partitions wait until the slowest member has noticed a rebalance.
+	NoticeRebalances
+	// NoticeRemoval is for a term with Lead. Its successor waits for only one fast interval.
+	NoticeRemoval
+)
+
+// A Pace decides when a Keeper sends its next heartbeat.
+type Pace struct {
+	Settings kgox.Settings
+	Purpose  Purpose
+	// Throttled reports whether a request quota delays the member's heartbeats. It may be nil.
+	Throttled func() bool
+}
+
+// A history has the times from which the next heartbeat is scheduled.
+type history struct {
+	idle       time.Time // since when the keeper has no heartbeat in flight
+	rebalanced time.Time // when the last rebalance ended
+	followUp   bool      // it was cooperative, so a second one may follow
+	suspended  bool      // work is waiting for a heartbeat
+}
+
+// next returns when the next heartbeat for l is due.
+func (p Pace) next(l *Lease, h history) time.Time {
+	s := p.Settings
+	throttled := !h.suspended && p.Throttled != nil && p.Throttled()
+	isDefault := s.HasDefaultHeartbeat()
+
+	// An interval that the user chose applies to the keeper's heartbeats alone. Otherwise they only fill silences.
+	silent := h.idle
+	if isDefault || throttled {
+		silent = latest(h.idle, l.from())
+	}
+
+	interval := s.Heartbeat
+	switch {
+	case p.Purpose == NoticeRemoval:
+		interval = min(interval, kgox.FastHeartbeat(s.Session))
+	case throttled: // each heartbeat takes quota from the fetches
+		return silent.Add(l.interval(s.Session))
+	case p.Purpose == RenewOnly || !isDefault:
+	case time.Since(h.rebalanced) < burstLength:
+		interval = kgox.FastHeartbeat(s.Session) / 2
+	default:
+		interval = interval * 8 / 15 // one heartbeat between two of kgo's
+	}
+	due := silent.Add(l.interval(interval))
+
+	polled := latest(h.idle, h.rebalanced)
+	poll := polled.Add(max(firstPoll, polled.Sub(h.rebalanced)))
+	if h.followUp && poll.Before(due) {
+		return poll
+	}
+	return due
+}
+
+func latest(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
