@@ -21,6 +21,9 @@ var runScenarios = map[string]func(*testing.T, *cluster.Cluster, member.GroupPro
 	"a recreated topic is consumed again":               recreatedTopicIsConsumed,
 	"failed records are skipped, dead-lettered or wait": failuresFollowDecisions,
 	"failed records are retried later":                  failuresAreRetried,
+	"failed records are retried after a rollback":       retriesSurviveARollback,
+	"a commit through the client has no effect":         clientCommitHasNoEffect,
+	"a sink deduplicates by topic ID":                   sinkDeduplicatesByTopicID,
 	"new topics and partitions are consumed":            newPartitionsAreConsumed,
 }
 
@@ -116,6 +119,21 @@ func recreatedTopicIsConsumed(t *testing.T, c *cluster.Cluster, protocol member.
 	})
 	harness.Produce(t, c, topic, 50)
 	b.AwaitDistinct(t, 50)
+	recreateTopic(t, c, topic, 2)
+	harness.Produce(t, c, topic, 80)
+	b.AwaitDistinct(t, 80) // 50 of them repeat the earlier values
+	harness.Eventually(t, "the member reports the recreated topic", func() (bool, string) {
+		return len(r.All(member.EventRecreated)) > 0, ""
+	})
+	harness.Eventually(t, "the new topic is fully committed", func() (bool, string) {
+		sum := harness.CommittedSum(t, c, group)
+		return sum == 80, fmt.Sprint(sum)
+	})
+}
+
+// recreateTopic deletes a topic, creates it again, and waits until all brokers know the new one.
+func recreateTopic(t *testing.T, c *cluster.Cluster, topic string, partitions int32) {
+	t.Helper()
 	admin := kadm.NewClient(harness.NewClient(t, c))
 	if _, err := admin.DeleteTopic(t.Context(), topic); err != nil {
 		t.Fatal(err)
@@ -123,7 +141,7 @@ func recreatedTopicIsConsumed(t *testing.T, c *cluster.Cluster, protocol member.
 	var created kadm.CreateTopicResponse
 	harness.Eventually(t, "the topic is created again", func() (bool, string) {
 		var err error
-		created, err = admin.CreateTopic(t.Context(), 2, -1, nil, topic)
+		created, err = admin.CreateTopic(t.Context(), partitions, -1, nil, topic)
 		return err == nil, fmt.Sprint(err)
 	})
 	// Brokers may keep the old topic in their metadata for a while.
@@ -135,13 +153,4 @@ func recreatedTopicIsConsumed(t *testing.T, c *cluster.Cluster, protocol member.
 		})
 	}
 	harness.WaitForTopic(t, c, topic)
-	harness.Produce(t, c, topic, 80)
-	b.AwaitDistinct(t, 80) // 50 of them repeat the earlier values
-	harness.Eventually(t, "the member reports the recreated topic", func() (bool, string) {
-		return len(r.All(member.EventRecreated)) > 0, ""
-	})
-	harness.Eventually(t, "the new topic is fully committed", func() (bool, string) {
-		sum := harness.CommittedSum(t, c, group)
-		return sum == 80, fmt.Sprint(sum)
-	})
 }
