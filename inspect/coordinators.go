@@ -58,7 +58,8 @@ type Coordinator struct {
 }
 
 // Coordinators returns the coordinator of each named group, in argument order. Every name maps to a
-// coordinator, whether or not the group exists. Lookups are batched (FindCoordinator v4, KIP-699),
+// coordinator, whether or not the group exists. Without names, the answer is empty; [Inspector.Groups]
+// lists the groups. Lookups are batched (FindCoordinator v4, KIP-699),
 // so thousands of names need about one request per broker. Brokers before 3.0 need one request per
 // name.
 //
