@@ -79,20 +79,14 @@ var ErrVeto = planner.ErrVeto
 var ErrTermDone = leadership.ErrDone
 
 // ErrFenced means that two processes use the same static instance ID
-// (group.instance.id), and the coordinator rejected this process. With the
-// classic protocol, it rejects the process that joined first. With KIP-848, it
-// rejects the process that joined last.
+// (group.instance.id), and the coordinator rejected this process. With the classic
+// protocol, it rejects the process that joined first, whose Run normally returns
+// within a few seconds.
 //
-// With the classic protocol, Run normally returns ErrFenced within a heartbeat
-// interval. With KIP-848, the ID may belong to a crashed process whose session
-// has yet to expire. The new process therefore reports [EventLost] at once, but
-// retries for 3.25 session timeouts before Run returns ErrFenced: about 150 s
-// by default. It consumes nothing meanwhile, and is not ready.
-//
-// A classic member retries for the same time after a coordinator failover, or
-// after a JoinGroup request that got no response. In these cases, the
-// coordinator may have mistaken the member's own earlier join for a second
-// process.
+// With KIP-848, it rejects the process that joined last. The ID may belong to a
+// crashed process, so the new one retries for 3.25 session timeouts, about 150 s by
+// default, and is not ready meanwhile. A classic member does the same after a
+// coordinator failover or an unanswered JoinGroup.
 var ErrFenced = errors.New("another process has this member's instance id")
 
 // ErrRevoked means that a partition was revoked. It appears in two places:

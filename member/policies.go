@@ -65,35 +65,13 @@ const (
 	// [Member.Health].
 	StallReport StallAction = iota
 	// StallRelease cancels the handler's context, and asks the leader to move the
-	// partition to another member. The member retries the call until the partition
-	// has moved. For a stall in the open function of [Member.RunPartitions] or in
-	// Start, see [Config.StartTimeout].
+	// partition to another member. The member retries the call until the partition has
+	// moved, and then refuses it for at least 5 minutes. Co-partitioned partitions move
+	// with it.
 	//
-	// The member refuses to take the partition back until 5 minutes after its last
-	// stalled call has returned. It then triggers a rebalance if it has fewer
-	// partitions than before the stall. If the partition stalls on this member
-	// again within an hour, the next refusal lasts twice as long, up to a day.
-	//
-	// If a record stalls every member, its partition stops moving once all members
-	// refuse it. A member that is left with a stalling partition asks the leader
-	// again after 10 minutes or more, and doubles that interval each time.
-	//
-	// The partition stays with this member in these cases:
-	//
-	//   - The group leader is not a [Member].
-	//   - The protocol is named "sticky", which cannot carry the request.
-	//   - No other member subscribes to the topic.
-	//   - An [assign.Pin] allows only this member to own the partition.
-	//   - [HooksConfig.OnPlan] ignores the request, which it can see in
-	//     [assign.Member.Refused], or it vetoes the plan or fails.
-	//   - A partial assignor fails, or a [Hold] is in effect. If any other assignor
-	//     fails, the partition still moves.
-	//
-	// With [assign.Balanced.CoPartition], the co-partitioned partitions move too.
-	// If the assignor ignores the request, as [assign.Range] does, the leader
-	// moves the partition together with the member's other partitions of the same
-	// number. If no other member can take all of the co-partitioned partitions,
-	// none moves.
+	// The leader must be a [Member]. "Releasing stalled partitions" in
+	// docs/reference/member-limits.md lists the other cases in which the partition
+	// stays.
 	StallRelease
 	// StallLeave cancels the handler's context, leaves the group, and makes Run
 	// return [ErrStalled]. Exit the process then, because the handler is hung.
@@ -105,18 +83,10 @@ const (
 	StallLeave
 )
 
-// An OutOfRangeAction selects what happens when the group's next offset is
-// outside the log. Either retention deleted records before they were handled,
-// or the offset is past the log end offset, for example after offsets or the
-// topic were restored from a backup. EventOutOfRange is emitted with either
-// action.
-//
-// If retention emptied the whole log, the event can take a minute.
-//
-// A broker that has lost its controller still responds as a leader, with an
-// outdated log. So before the member calls a commit past the end, it asks several
-// brokers for the leader. If the commit is from a later leader epoch and no second
-// broker responds, the partition waits, and [Member.Health] says why.
+// An OutOfRangeAction selects what happens when the group's next offset is outside
+// the log. Either retention deleted records before they were handled, or the offset
+// is past the log end offset, for example after offsets or the topic were restored
+// from a backup. EventOutOfRange is emitted with either action, within a minute.
 type OutOfRangeAction int
 
 const (
@@ -138,19 +108,7 @@ const (
 
 // A RecreatedAction selects what happens when a topic is deleted, and possibly
 // recreated with the same name. Deletion removes its committed offsets and any
-// unhandled records.
-//
-// These are the special cases of a recreated topic:
-//
-//   - If records are queued, the member handles the old topic's records, and may
-//     commit their offsets. A groupkit member that gets the partition next
-//     recognizes the old topic's ID in that commit and ignores it, even with
-//     [RecreatedStop]. Any other client would resume from that offset, and skip
-//     the new topic's first records.
-//   - If no member runs, the next member starts like a new group: with AtEnd, it
-//     skips the records that the new topic already has.
-//   - In a KIP-848 group, one member can start a partition while another still
-//     drains the same partition of the deleted topic.
+// unhandled records. See "Recreated topics" in docs/reference/member-limits.md.
 type RecreatedAction int
 
 const (

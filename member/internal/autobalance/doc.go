@@ -52,6 +52,20 @@
 // member whose partitions mostly fail, or are blocked or paused, gets no further partitions,
 // unless the other members have reached their MaxPartitions or MaxWeight.
 //
+// # The size of the group
+//
+// A [Scaler] raises the size if the group would be over 85% busy, could not clear its backlog in 10 minutes, or could not
+// divide the partitions without overloading a member. It lowers the size once a group with one member fewer would have
+// been under 70% busy for 2 minutes without a move.
+//
+//   - A higher cost raises the size in steps of half the group, or 2 members if that is more. It is ignored for 6
+//     minutes after a move, or for up to 15 if partitions keep moving.
+//   - If a shrink overloads the members, the previous size is a floor until the rate has dropped by a fifth.
+//   - If no member reaches its Concurrency, the size falls only as far as the concurrency that members have sustained.
+//   - The size stops growing once every partition can have a call running, except with ByKey or a tighter bottleneck.
+//   - With unmeasured deferred work, there is an estimate only if the measured work alone needs all current members.
+//   - A new leader reads its predecessor's state from the commits, unless that is over 15 minutes old by its clock.
+//
 // # Load reports
 //
 // Members report demand and capacity with their commits, which the leader reads every 5 s. With

@@ -31,6 +31,7 @@ const (
 // that this also happens in a group where the first would expire before the last begins. The last owner
 // then repeats its request with backoff, because the others may have recovered.
 //
+// A refusal lasts refusalTime after the stalled call has returned, and doubles with each stall within refusalMemory.
 // An expiry triggers a rebalance only if the member got nothing in exchange, and would otherwise stay underused.
 type refusals struct {
 	owns    func(topicPartition) bool

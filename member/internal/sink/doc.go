@@ -32,7 +32,7 @@
 //
 //  1. A backoff begins when two records of a lane have failed alone, and ends with the next successful write. It
 //     holds back that lane and the retried one. Its writes are single records, of one partition after another.
-//  2. The wait doubles, but stays at its first step while the member moves the failed records to a retry or
+//  2. The wait doubles from 100 ms to 10 s, but stays at its first step while the member moves the failed records to a retry or
 //     dead-letter topic. A permanent error returns it to that step.
 //  3. A skipped record is lost, so a Skip restores the full wait until a write succeeds. A record that was moved
 //     early must not be skipped early either: after a Skip, only every fourth write of the retried lane is an
@@ -40,11 +40,14 @@
 //  4. During long waits, each partition is tried once, in case only some fail. That is no attempt, and is left
 //     out if the last failed record was skipped.
 //
+// A revocation or shutdown ends any wait. If the next write fails as well, the unwritten records are left to the next
+// owner. If a wrapper's context is canceled while the sink is full, its call is repeated without using an attempt.
+//
 // # Rate limits
 //
 // Halving would spend a rate limit on ever smaller writes. The sink suspects one when waiting has helped. It then
 // returns to whole batches, and if one fails, writes its first record alone. If that fails too, failed writes are
-// repeated whole for some seconds before they are halved or count as an attempt. If the repeats do not help, or
+// repeated whole up to seven times, for 6 s in all, before they are halved or count as an attempt. If the repeats do not help, or
 // single records succeed, the suspicion is refuted for a while, so that bad records cost little waiting.
 //
 // # The guesses are frozen
