@@ -162,21 +162,45 @@ func TestRollbackOrNotAPartitionHandlerAppliesEachRecordOnce(t *testing.T) {
 				})
 			})
 		}
+		t.Run(name+",swallowed errors", func(t *testing.T) {
+			run(t, 1, func(w *world) {
+				w.produce(100)
+				var store snapshotStore
+				m := w.startStateful(&store, func(h *statefulHandler) member.Handler { return swallowing(build(h, faultAt(-1, 20, 70))) })
+				m.WaitCommitted()
+				w.stopWithin(time.Second, m, nil)
+				w.wantEqual("applied records", len(store.stored.applied), 98)
+				w.wantEqual("distinct applied records", distinct(store.stored.applied), 98)
+			})
+		})
 	}
 }
 
+// After a hundred times as much work as the restart has cost, the calls grow again.
 func TestRollbackShortensThePartitionHandlersCallsOnlyForAWhile(t *testing.T) {
 	run(t, 1, func(w *world) {
-		w.produce(100)
+		w.produce(1500)
 		m := w.kafka.StartPartitions(subscribed(member.Config{}), func(context.Context, member.Partition) (member.PartitionHandler, error) {
-			return partitionHandler(w.saveEach(time.Millisecond, 50)), nil
+			return partitionHandler(w.saveEach(100*time.Millisecond, 3)), nil
 		})
-		time.Sleep(10 * time.Second)
+		time.Sleep(3 * time.Minute)
 		before := len(m.Calls())
-		w.produce(1000)
+		w.produce(100)
 		m.WaitCommitted()
-		w.wantAtMost("later calls", len(m.Calls())-before, 10)
-		w.want(outcome{committed: 1100, saved: 1099, maxRepeats: 50, dead: []int{50}})
+		w.wantAtMost("later calls", len(m.Calls())-before, 21) // of 500 ms
+		w.want(outcome{committed: 1600, saved: 1599, maxRepeats: 2, dead: []int{3}})
+	})
+}
+
+// Nothing is committed before the failure.
+func TestRollbackRestartsAPartitionHandlerAtItsFirstUnfinishedRecord(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(100)
+		w.startPartitions(member.Config{CommitInterval: time.Hour}, w.saveEach(time.Millisecond, 11))
+		time.Sleep(5 * time.Second)
+		saved := w.saved()
+		w.wantEqual("saved records", distinct(saved), 99)
+		w.wantEqual("repeated records", len(saved)-distinct(saved), 2) // the third call begins at 9
 	})
 }
 

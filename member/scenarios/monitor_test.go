@@ -343,7 +343,8 @@ func TestMonitorsSeeWhichRecordOfABatchWasSkipped(t *testing.T) {
 			"2: 1,2,3,4 retried, 0+4, attempt 1, failed",
 			"3: 1 handled, 1+0, attempt 1",
 			"4: 2 skipped, 0+1, attempt 1, failed",
-			"5: 3,4 handled, 2+0, attempt 1",
+			"5: 3 handled, 1+0, attempt 1", // the wrapper has no cost, so its calls stay small
+			"6: 4 handled, 1+0, attempt 1",
 		}; !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/testutil/capture"
+	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -186,20 +187,26 @@ func TestCanceledCallsMakeProgressWhileTheLeaseKeepsExpiring(t *testing.T) {
 			return nil
 		})
 	}
+	checking := func(ctx context.Context, records []*kgo.Record) error {
+		xtime.Sleep(ctx, time.Duration(len(records))*time.Second)
+		return ctx.Err()
+	}
 	for name, c := range map[string]struct {
 		cfg     member.Config
 		records int
 		handle  member.Handler
 		want    int64
 	}{
-		"batch":                 {withShortLease(), 100, loop(sleeping(time.Second)), 100},
-		"with rebalances":       {eager, 100, loop(sleeping(time.Second)), 100},
-		"slow records":          {withShortLease(), 10, member.Each(sleeping(30 * time.Second)), 10},
-		"slow records, ByKey":   {keyed, 10, member.Each(sleeping(30 * time.Second)), 10},
-		"not after Done":        {withShortLease(), 1, noticing(func(ctx context.Context) { ctx.Done() }), 0},
-		"not after Err":         {withShortLease(), 1, noticing(func(ctx context.Context) { _ = ctx.Err() }), 0},
-		"not after Cause":       {withShortLease(), 1, noticing(func(ctx context.Context) { _ = context.Cause(ctx) }), 0},
-		"not after Interrupted": {withShortLease(), 1, noticing(func(ctx context.Context) { member.Interrupted(ctx) }), 0},
+		"batch":                   {withShortLease(), 100, loop(sleeping(time.Second)), 100},
+		"with rebalances":         {eager, 100, loop(sleeping(time.Second)), 100},
+		"halved":                  {withShortLease(), 100, checking, 100},
+		"halved, with rebalances": {eager, 100, checking, 100},
+		"slow records":            {withShortLease(), 10, member.Each(sleeping(30 * time.Second)), 10},
+		"slow records, ByKey":     {keyed, 10, member.Each(sleeping(30 * time.Second)), 10},
+		"not after Done":          {withShortLease(), 1, noticing(func(ctx context.Context) { ctx.Done() }), 0},
+		"not after Err":           {withShortLease(), 1, noticing(func(ctx context.Context) { _ = ctx.Err() }), 0},
+		"not after Cause":         {withShortLease(), 1, noticing(func(ctx context.Context) { _ = context.Cause(ctx) }), 0},
+		"not after Interrupted":   {withShortLease(), 1, noticing(func(ctx context.Context) { member.Interrupted(ctx) }), 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, c.records, func(t *testing.T, w *world) {

@@ -74,7 +74,7 @@ func TestThePositionStopsAtFailedOutput(t *testing.T) {
 		"an unrelated context": {context: func(context.Context) context.Context { return context.Background() }, want: 1},
 		"the run's context":    {context: func(context.Context) context.Context { return parent }, want: 1},
 		"an untracked context": {context: untracked, want: 2},
-		"a wrapped Each":       {context: context.WithoutCancel, wrapped: true, want: -1},
+		"a wrapped Each":       {context: context.WithoutCancel, wrapped: true, want: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withConsumer(t, Options{Attempts: 2, BatchWait: time.Millisecond, Backoff: func(int) time.Duration { return time.Hour }}, func(t *testing.T, f *fixture) {
