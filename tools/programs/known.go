@@ -11,7 +11,39 @@ import (
 // An entry needs a cost that the maintainers accepted beforehand. Fix its bounds first, and then check them on seeds
 // that were never run. A program that is worse for another reason shows a fault, unless a comparison of the release
 // with itself shows the same difference.
-var known []difference
+var known = []difference{
+	{
+		sentence:     "In a call of several records, its nil stands for the error of `Each`, so it skips only the failed record",
+		programs:     "style=swallowing-each",
+		releaseFails: true,
+	},
+	{
+		sentence: "After errors, it gets up to one call per record",
+		programs: "style=(logged|swallowing|transaction-around)-each fault=.*",
+		largest:  measurements{calls: 5000}, // a program has 4,000 records, and some fail repeatedly
+	},
+	{
+		sentence: costlyWrapperRepeats,
+		programs: "style=(checkpointed|flushed|summarized)-each " + frequentErrors,
+		largest:  measurements{duplicates: 4000, wait: 100},
+	},
+	{
+		sentence: costlyWrapperRepeats,
+		programs: "stateful=true style=(produce|.*each) " + frequentErrors,
+		largest:  measurements{duplicates: 4000, wait: 100},
+	},
+	{
+		sentence: "While the destination fails, as under a rate limit, more records reach a retry topic or `OnFailure`, as with a plain `Each`",
+		programs: "style=.*-each one-attempt=true fault=(quota|flaky|outage|shard-down)",
+		largest:  measurements{moved: 4000, deadLettered: 4000, skipped: 4000, wait: 100, ended: 1, runErrors: 2},
+	},
+}
+
+// Sentences and programs that several differences share.
+const (
+	costlyWrapperRepeats = "While errors are frequent, it can repeat more records or restart more often, and wait up to three times as long"
+	frequentErrors       = "fault=(.*-rows|bad-run|flaky|quota)"
+)
 
 // A difference is an intended change that makes some programs worse off, or fixes programs that the release fails.
 type difference struct {

@@ -76,7 +76,8 @@ func (r *run) audit() result {
 
 func (r *run) checkCommit(id row, t trail) {
 	committed, stored := r.committedAt[id], r.store.storedAt[id]
-	needsNoWrite := r.consumer.filters(id) || t.isDropped() || t.awaitsRetry
+	isSwallowed := r.style == swallowing && r.store.isBad(id)
+	needsNoWrite := r.consumer.filters(id) || isSwallowed || t.isDropped() || t.awaitsRetry
 	switch {
 	case committed.IsZero() || needsNoWrite:
 	case stored.IsZero():

@@ -104,6 +104,13 @@ func (c *consumer) handler(m *member.Member) member.Handler {
 			return member.Each(c.prepareAndWrite)
 		}
 		return member.Each(c.writeOne)
+	case logged:
+		return c.wrap(member.Each(c.writeOne))
+	case swallowing:
+		return c.wrap(func(ctx context.Context, records []*kgo.Record) error {
+			_ = member.Each(c.writeOne)(ctx, records)
+			return nil
+		})
 	case checkpointed, flushed, summarized:
 		return c.wrap(c.writeAndFinish)
 	case rollingBack:

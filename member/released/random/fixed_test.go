@@ -37,6 +37,17 @@ var fixedPrograms = map[uint64]program{
 		policy: deadLetterAll, attempts: 1, backoff: 2 * time.Second, concurrency: 2,
 		latency: 200 * time.Millisecond, faults: []fault{lateRows}, change: restart, changeAt: 5 * time.Second,
 	},
+	// A wrapper without a cost repeats few records.
+	408: {style: logged, policy: permanent, partitions: 1, latency: 2 * time.Millisecond, faults: []fault{manyBadRows}},
+	// A wrapper that swallows errors skips only the bad rows.
+	409: {style: swallowing, policy: stopMember, partitions: 1, latency: 2 * time.Millisecond, faults: []fault{someBadRows}},
+	// A batch that is too large is halved.
+	410: {style: batch, maxBatch: 1000, policy: permanent, partitions: 1, latency: 20 * time.Millisecond, faults: []fault{sizeLimit}},
+	// One that fails under a rate limit is not.
+	411: {
+		style: batch, maxBatch: 100, policy: permanent, attempts: 1, partitions: 1,
+		latency: 2 * time.Millisecond, faults: []fault{quota}, quotaInterval: time.Second,
+	},
 }
 
 func programOf(seed uint64) program {
@@ -52,6 +63,9 @@ func programOf(seed uint64) program {
 	}
 	if seed%10 == 7 {
 		return drawMistaken(r)
+	}
+	if seed%10 == 3 {
+		return drawCheaplyWrapped(r)
 	}
 	return draw(r)
 }

@@ -17,6 +17,8 @@ const (
 	batch        style = "batch"
 	loop         style = "loop" // a batch handler that writes one record at a time
 	each         style = "each"
+	logged       style = "logged-each"       // its wrapper takes no time
+	swallowing   style = "swallowing-each"   // likewise, and it returns nil after an error of Each
 	checkpointed style = "checkpointed-each" // its wrapper takes a fixed time
 	flushed      style = "flushed-each"      // its wrapper takes time for each record
 	summarized   style = "summarized-each"   // its wrapper takes time for each tenant in the call
@@ -176,6 +178,22 @@ func draw(r *rand.Rand) program {
 	return p
 }
 
+// drawCheaplyWrapped returns a program whose wrapper of Each has no cost. One that swallows errors has only bad rows,
+// because it would skip any other row that fails.
+func drawCheaplyWrapped(r *rand.Rand) program {
+	if r.IntN(4) == 0 {
+		p := drawHealthy(r, swallowing)
+		p.faults = []fault{pick(r, oneBadRow, someBadRows, manyBadRows, badRun)}
+		p.stateful = r.IntN(4) == 0
+		return p
+	}
+	p := draw(r)
+	p.style = logged
+	p.tenants = 0
+	p.timeout = pick(r, 0, 10*time.Second)
+	return p
+}
+
 // shortHang outlasts a restart's drain by less than the shortest StallTimeout. Otherwise the next member would
 // stall only if it got its partitions quickly.
 const shortHang = 18 * time.Second
@@ -286,6 +304,9 @@ func (p program) usesSink() bool {
 	return p.style == sink || p.style == filteredSink || p.style == timedSink
 }
 
+// hasOneAttempt includes the default with a retry topic.
+func (p program) hasOneAttempt() bool { return p.attempts == 1 || (p.attempts == 0 && p.retryTopic) }
+
 func (p program) has(f fault) bool { return slices.Contains(p.faults, f) }
 
 // traits describes the program. The known differences in tools/programs select programs by these.
@@ -295,7 +316,8 @@ func (p program) traits() []string {
 		trait("timeout", p.timeout), trait("joins-error", p.joinsError),
 		trait("batch", p.maxBatch), trait("batch-wait", p.batchWait), trait("tenants", p.tenants), trait("on-cancel", p.onCancel),
 		trait("on-interrupt", p.onInterrupt), trait("marks", p.marks), trait("repeats-interrupted", p.repeatsInterruptedWork()),
-		trait("policy", p.policy), trait("retry-topic", p.retryTopic), trait("attempts", p.attempts), trait("backoff", p.backoff),
+		trait("policy", p.policy), trait("retry-topic", p.retryTopic), trait("attempts", p.attempts), trait("one-attempt", p.hasOneAttempt()),
+		trait("backoff", p.backoff),
 		trait("concurrency", p.concurrency), trait("stall", p.stallTimeout), trait("no-stall", p.stallTimeout == 0),
 		trait("partitions", p.partitions), trait("live", p.live), trait("change", p.change), trait("latency", p.latency), trait("quota", p.quotaInterval),
 	)
