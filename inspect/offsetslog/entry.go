@@ -93,6 +93,10 @@ type Generation struct {
 	// Elected is the winner of a member.Elect election. Nil, and omitted from JSON, for other
 	// groups, for an empty group, or if it cannot be decoded.
 	Elected *watch.Elected `json:"elected,omitempty"`
+	// Reason is the cause of the rebalance according to the group leader, such as "forced: tenants changed" after
+	// member.Member.Replan. It is untrusted text. Nil, and omitted from JSON, unless the leader has
+	// member.HooksConfig.Announce.
+	Reason *string `json:"reason,omitempty"`
 	// Since is when the group entered the recorded state. Nil before record version 2.
 	Since *time.Time `json:"since"`
 	// Members are sorted by ID.

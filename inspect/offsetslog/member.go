@@ -48,6 +48,7 @@ func DecodeGeneration(value []byte) (*Generation, error) {
 		member.Assigned = decoded.Assigned
 		member.WarmUps, member.LoadRebalances = decoded.WarmUps, decoded.LoadRebalances
 		generation.Members = append(generation.Members, member)
+		generation.Reason = cmp.Or(generation.Reason, decoded.AnnouncedReason)
 		if IsElection(wire.OrEmpty(generation.ProtocolType)) {
 			_ = verdict.Read(assignment)
 		}

@@ -204,6 +204,8 @@ type GroupRecord struct {
 	Elected    *Elected
 	Protocol   *string
 	Members    []Member
+	// Reason is the cause of the rebalance that a groupkit leader announced, or "". It is untrusted text.
+	Reason string
 	// Tombstone reports that the group was deleted or converted to another type. The record then
 	// has no generation, leader or members.
 	Tombstone bool

@@ -158,6 +158,7 @@ func watchedRecord(e offsetslog.Entry) watch.GroupRecord {
 	record.Leader = g.Leader
 	record.Elected = g.Elected
 	record.Protocol = g.Assignor
+	record.Reason = wire.OrEmpty(g.Reason)
 	if g.Since != nil {
 		record.Entered = *g.Since
 	}
