@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/inspect/explain"
@@ -147,8 +148,8 @@ func checkUnowned(lag *GroupLag, unowned map[rpc.PartitionID]bool) explain.Check
 		case !unowned[row.id()]:
 		case row.Lag != nil:
 			unconsumed += *row.Lag
-		case row.Uncommitted && row.Start != nil && row.End != nil:
-			unconsumed += *row.End - *row.Start
+		default:
+			unconsumed += uncommittedRecords(row)
 		}
 	}
 	sorted := slices.SortedFunc(maps.Keys(unowned), rpc.PartitionID.Compare)
@@ -157,4 +158,24 @@ func checkUnowned(lag *GroupLag, unowned map[rpc.PartitionID]bool) explain.Check
 		check.Text += fmt.Sprintf(", with a backlog of %d", unconsumed)
 	}
 	return check
+}
+
+// uncommittedRecords returns the size of a partition without a committed offset, and otherwise 0.
+func uncommittedRecords(row PartitionLag) int64 {
+	if !row.Uncommitted || row.Start == nil || row.End == nil {
+		return 0
+	}
+	return *row.End - *row.Start
+}
+
+// neverOwnedBacklogs returns the backlogs of the excused partitions that have neither an owner nor a committed offset.
+func neverOwnedBacklogs(lag *GroupLag, excused map[rpc.PartitionID]bool, now time.Time) (found []explain.Observation) {
+	for _, row := range lag.Partitions {
+		size := uncommittedRecords(row)
+		if excused[row.id()] && row.Member == nil && size > 0 {
+			backlog := &explain.Backlog{Topic: row.Topic, Partition: row.Partition, Lag: size, Unconfirmed: true}
+			found = append(found, explain.Observation{At: now, Source: explain.SourcePoll, Backlog: backlog})
+		}
+	}
+	return found
 }

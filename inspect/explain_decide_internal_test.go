@@ -205,3 +205,12 @@ func TestExplainWeighsAWarningByItsCause(t *testing.T) {
 		}
 	}
 }
+
+func TestExplainCountsAPartitionThatNeverHadAnOwner(t *testing.T) {
+	f := factsOf("classic", ownerOf("a", "orders", 0))
+	f.described.Data[0].Lag.Partitions[1] = PartitionLag{Topic: "orders", Partition: 1, Uncommitted: true, Start: new(int64(20)), End: new(int64(520))}
+	d := f.diagnose()
+	if d.Progress == nil || d.Progress.Lag != 500 || d.Verdicts[0].Cause != explain.UnownedPartitions {
+		t.Errorf("got %v and %+v, want a lag of 500 in an unowned partition", d.Progress, d.Verdicts)
+	}
+}

@@ -10,8 +10,8 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// Progress has a group's figures. They cover the partitions that it consumes or has abandoned, except
-// those that a failed [Check] accounts for.
+// Progress has a group's figures. They cover the partitions that it subscribes to or has abandoned, whether or not
+// they have an owner.
 type Progress struct {
 	// Arriving and Handled are the offsets that were recently written and committed, per second. Each
 	// is nil unless it was measured in all partitions. They usually cover the polling period, or its last 30 seconds
@@ -63,8 +63,8 @@ func describeRate(perSecond *float64) string {
 func knownFigures(h *history) *Progress {
 	var figures Progress
 	switch {
-	case h.pace.isSampled:
-		figures = figuresOf(h.pace.partitions...)
+	case h.pace.isSampled, len(h.pace.excused) > 0:
+		figures = figuresOf(slices.Concat(h.pace.partitions, h.pace.excused)...)
 	case len(h.lags) > 0:
 		figures = Progress{Arriving: h.pace.total.Arriving, Handled: h.pace.total.Handled, Lag: h.lags[len(h.lags)-1].Lag.Lag}
 	default:
@@ -88,7 +88,7 @@ func measuredFigures(h *history) *Progress {
 	if !h.pace.isSampled {
 		return knownFigures(h)
 	}
-	measured := slices.DeleteFunc(slices.Clone(h.pace.partitions), func(s *partitionState) bool { return s.isLagUnknown })
+	measured := slices.DeleteFunc(slices.Concat(h.pace.partitions, h.pace.excused), func(s *partitionState) bool { return s.isLagUnknown })
 	if len(measured) == 0 {
 		return nil
 	}

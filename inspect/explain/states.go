@@ -46,7 +46,7 @@ type TimedOffset struct {
 }
 
 // LagSample is a group's position at one time. All samples must cover the same partitions, and should
-// omit those in [Check.Partitions]. Without any [OffsetHistory], the group is judged by these totals.
+// omit a [Backlog] in [Check.Partitions]. Without any [OffsetHistory], the group is judged by these totals.
 type LagSample struct {
 	// Committed is the sum of the committed offsets, and Lag is the total lag in offsets.
 	Committed, Lag int64
@@ -59,6 +59,8 @@ type partitionState struct {
 	// seen has the partition's Backlog, which is nil if no record is known to wait.
 	seen         Observation
 	isLagUnknown bool
+	// isExcused means that a failed check explains the backlog.
+	isExcused bool
 }
 
 func (s *partitionState) isSampled() bool { return len(s.input.Ends) > 0 }
@@ -67,6 +69,8 @@ func (s *partitionState) isSampled() bool { return len(s.input.Ends) > 0 }
 type groupPace struct {
 	// partitions are those with a known lag, or with records that are known to wait.
 	partitions []*partitionState
+	// excused have a backlog that a failed check explains. They count in the figures, but no member is blamed for them.
+	excused []*partitionState
 	// leftovers have records but no subscriber, and may or may not be abandoned.
 	leftovers []*partitionState
 	// total is the state of the sum of all partitions. It decides only if none of them is sampled.
@@ -88,7 +92,15 @@ func (g groupPace) in(state pace.State) []*partitionState {
 
 // measureGroup gives a state to each partition that the group consumes, or has abandoned.
 func measureGroup(h *history) groupPace {
-	g := groupPace{partitions: partitionsOf(h), total: pace.Measure(totalOf(h.lags))}
+	g := groupPace{total: pace.Measure(totalOf(h.lags))}
+	for _, s := range partitionsOf(h) {
+		if s.isExcused {
+			s.Result = pace.Measure(s.input)
+			g.excused = append(g.excused, s)
+		} else {
+			g.partitions = append(g.partitions, s)
+		}
+	}
 	for _, o := range h.offsets {
 		switch {
 		case !o.Offsets.LagUnknown:
@@ -139,7 +151,7 @@ func hadSubscriber(h *history, topic string) bool {
 	return false
 }
 
-// partitionsOf joins backlogs and offset histories. It omits backlogs that a failed check explains.
+// partitionsOf joins backlogs and offset histories.
 func partitionsOf(h *history) []*partitionState {
 	byID := map[topicpart.ID]*partitionState{}
 	for _, o := range h.offsets {
@@ -151,12 +163,9 @@ func partitionsOf(h *history) []*partitionState {
 	}
 	for _, o := range slices.Concat(h.backlogs, h.unsubscribed) {
 		id := topicpart.Of(o.Backlog.Topic, o.Backlog.Partition)
-		if h.isExplainedByCheck(o) {
-			delete(byID, id)
-			continue
-		}
 		s := cmp.Or(byID[id], &partitionState{})
 		s.seen = o
+		s.isExcused = h.isExplainedByCheck(o)
 		s.input.Waited, s.input.Unsubscribed = o.Backlog.Waited, o.Backlog.Unsubscribed
 		byID[id] = s
 	}
