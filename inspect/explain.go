@@ -23,6 +23,10 @@ type Explaining struct {
 	// Since is how far back to read __consumer_offsets and the members' event logs. 0 means one
 	// hour.
 	Since time.Duration
+	// Until, if it is in the past, ends the period, and Since counts back from it. Explain then seeks to that time in
+	// __consumer_offsets, and diagnoses only rebalances: it does not poll, or check lag and brokers. If it finds
+	// neither a generation nor a member event, Errors has [CodeRecordNotFound].
+	Until time.Time
 	// Said optionally supplies events from the members' own logs, which can reveal causes that the
 	// brokers do not show. It should return the events logged since the given time, for example by
 	// calling [explain.ReadMemberEvents]. It is called once, after polling. If it returns both events and
@@ -72,7 +76,7 @@ const (
 //
 // The verdict is not [explain.Fine] if one of these calls reports a fault of the group, such as
 // [CodeCommittedBeyondEnd], or if a partition of a stable group does not have exactly one owner that
-// subscribes to its topic. Fine is not [explain.Certain] if part of the history could not be read.
+// subscribes to its topic. Fine is not [explain.Certain] if part of the history was compacted or not read.
 // If the lag of a partition is unknown, the others are still judged; see [explain.Diagnosis.Progress].
 //
 // A stall is [explain.Likely] only if offsets or a member's log confirm it, because a record's

@@ -27,6 +27,8 @@ type LogRange struct {
 	// Limit is the maximum number of entries; the latest are kept. If it is not positive, it is
 	// 10,000.
 	Limit int
+
+	until time.Time // if set, the log is taken to end then
 }
 
 const (
@@ -66,6 +68,8 @@ type OffsetsHistory struct {
 	// Unknown has a count, per record type, of the records whose key could not be decoded. These
 	// records are counted in the field Records, but not in Others.
 	Unknown []UnknownRecords `json:"unknown"`
+
+	reached time.Time // the time at From, or zero if no record was read
 }
 
 // UnknownRecords counts records whose key cannot be decoded or whose type is unknown, such as those

@@ -30,13 +30,17 @@
 // [Unexplained]. The verdict is [Fine] if nothing happened, if members only joined, left or
 // restarted, or if member.Config.AutoBalance moved partitions.
 //
+// If the offsets log lacks a part of the [Period], [Diagnosis.Unknown] names that part, and Fine is not
+// Certain. The oldest remaining generation still counts. A reason that the leader announced explains a rebalance
+// of the same members, unless it shows a fault; see [Diagnosis.Reasons].
+//
 // # Progress
 //
 // Each partition with a [Backlog] gets one state from its [OffsetHistory]: current, catching up,
 // steadily delayed, behind, stalled, abandoned or unknown. Behind yields [FallingBehind], abandoned
 // yields [AbandonedTopic], and stalled yields [Stalled], [StuckRebalance] or [OpenTransaction]. These
-// verdicts, [Overloaded] and [StuckWarmUp] come before faults that are over, and before any verdict that may
-// describe normal operation, such as [RollingRestart]. A partition that waits while its owner's total
+// verdicts, [Overloaded], [StuckWarmUp] and [UnownedPartitions] with a backlog come before faults that are over, and
+// before any verdict that may describe normal operation, such as [RollingRestart]. A partition that waits while its owner's total
 // backlog shrinks is catching up, unless [Limits.StallAfter] is set.
 //
 // The other states are [Fine], but the group is said to keep up only if every partition is current. If
@@ -79,7 +83,8 @@
 //     (--stall-after 1m).
 //   - A local clock that is visibly more than 5 s off is corrected for, with the warning CLOCK_SKEW.
 //     Clocks cannot be compared while nothing is committed or produced.
-//   - Compaction removes old generations from the offsets log.
+//   - In the offsets log, a generation that never completed looks like one that compaction removed.
+//   - For a past period of a KIP-848 group, members that did not change in the part of the log that was read are unknown.
 //   - To match polls and member logs with rebalances, all clocks should agree within about two
 //     seconds.
 //   - On idle partitions, nothing shows that a member has died, unless it commits when idle.

@@ -356,7 +356,7 @@ func TestRandomObservations(t *testing.T) {
 		if accounted != d.Rebalances {
 			t.Errorf("the accounts total %d rebalances, want %d: %+v", accounted, d.Rebalances, d.Accounts)
 		}
-		_, found := diagnose(newHistory("g", seen, Limits{}))
+		_, found := diagnose(newHistory("g", seen, Limits{}, Period{}))
 		isWaiting := slices.ContainsFunc(found, func(f *finding) bool { return f.isWaiting }) // which outranks the history
 		for i, v := range d.Verdicts {
 			if v.Says == "" || v.Do == "" || v.Sure == "" || v.Explains < 0 || len(v.Evidence) > maxEvidence {

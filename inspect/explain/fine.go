@@ -59,6 +59,8 @@ func describeHealthy(h *history, ordinary *finding, routine []*rebalance, depart
 		verdict.Cause, verdict.Sure = Unexplained, Possible
 		verdict.Says = "There are no observations of the group."
 		verdict.Do = h.advise(adviceAllowLog)
+	case len(h.rebalances) == 0 && h.survivor != nil:
+		verdict.Says = "The group rebalanced at least once."
 	case len(h.rebalances) == 0 && len(h.waits) > 0:
 		verdict.Says = "The group completed a rebalance that was already in progress."
 	case len(h.rebalances) == 0 && !h.isLogged && !h.isReported && polled < pollInterval:

@@ -195,7 +195,7 @@ func (b rebalanceBuilder) annotateFromEvents(reported []*reportedGeneration) {
 			continue
 		}
 		t := reported[i]
-		r.causes = t.causes
+		r.setLogged(t.causes)
 		r.allJoined = cmp.Or(t.elected, t.at)
 		if r.after.Generation == nil {
 			r.after.Generation = &t.generation

@@ -136,7 +136,11 @@ func (obs *observations) polledFor() time.Duration {
 // and departures that they show.
 type history struct {
 	*observations
-	rebalances    []*rebalance
+	period     Period
+	unseen     []Span // the parts of period in which rebalances may have been missed
+	rebalances []*rebalance
+	// survivor precedes rebalances, or is nil. It counts, but no detector sees it, because its earlier state is unknown.
+	survivor      *rebalance
 	restarts      []*rebalance // of static members, without a rebalance
 	changes       []*rebalance // rebalances and restarts, in time order
 	allDepartures []*departure
@@ -145,9 +149,12 @@ type history struct {
 	isReported    bool                     // member logs have generations or epochs
 }
 
-func newHistory(group string, all []Observation, limits Limits) *history {
+func newHistory(group string, all []Observation, limits Limits, period Period) *history {
 	h := &history{observations: newObservations(group, all, limits), founders: map[identity][]time.Time{}}
+	h.period = period.withDefaults(h.all)
 	rebalanceBuilder{h}.build()
+	h.survivor = h.findSurvivor()
+	h.unseen = h.findUnseen()
 	h.allDepartures = departureClassifier{h}.departures()
 	h.excuseWithheld()
 	h.pace = measureGroup(h)

@@ -94,26 +94,6 @@ func lastBefore(all []Observation, deadline time.Time, fits func(MemberEvent) bo
 	return last
 }
 
-// causesOf returns the causes of one kind that the leader logged.
-func (r *rebalance) causesOf(kind string) []MemberEventCause {
-	var matching []MemberEventCause
-	for _, c := range r.causes {
-		if c.Kind == kind {
-			matching = append(matching, c)
-		}
-	}
-	return matching
-}
-
-// describeCauses formats the causes that the leader logged.
-func (r *rebalance) describeCauses() string {
-	var words []string
-	for _, c := range r.causes {
-		words = append(words, c.String())
-	}
-	return abbreviateList(words, ", ")
-}
-
 // refIn returns the group's reference to a member, or one derived from its ID.
 func refIn(g watch.Group, id string) watch.MemberRef {
 	for i := range g.Members {

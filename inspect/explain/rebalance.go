@@ -31,8 +31,10 @@ type rebalance struct {
 	// waitedForAbsent means that, according to member logs, the wait continued
 	// long after the last join, so some member never rejoined.
 	waitedForAbsent bool
-	// causes are the reasons that the leader logged.
-	causes []MemberEventCause
+	// announced is the reason that the leader stored with the generation, or "". causes are from the leader's log,
+	// or else from announced, and why describes them.
+	announced, why string
+	causes         []MemberEventCause
 	// failed means that an earlier attempt of the leader's assignor failed.
 	failed bool
 	// allJoined is when the last member had joined according to member logs, or
@@ -174,6 +176,7 @@ func (b rebalanceBuilder) rebalancesFromLog() {
 		}
 		r := &rebalance{at: o.At, source: SourceLog, before: *before, after: now, beforeAt: beforeAt}
 		r.unseen = int(max(0, record.Generation-*before.Generation-1))
+		r.setAnnounced(record.Reason)
 		r.assignTime = b.assignTimeOf(record, *before, now)
 		if n := len(b.rebalances); n > 0 {
 			r.previous = b.rebalances[n-1]

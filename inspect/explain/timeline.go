@@ -107,43 +107,20 @@ type Unowned struct {
 	Partitions, Of int
 }
 
-// Period selects the time range for [Replay].
-type Period struct {
-	// Span is the range. A zero Span.From means the first observation, and a zero Span.To means the
-	// last.
-	Span
-	// Seen lists the periods in which the group was observed without gaps, so that no rebalance was
-	// missed. The timeline marks the remaining time as [Timeline.Unseen]. Nil means the whole time
-	// from the first to the last observation.
-	Seen []Span
-}
-
-// Replay is like [Diagnose], and also builds a [Timeline] of the period. It is a pure function.
+// Replay is like [DiagnosePeriod], and also builds a [Timeline] of the period. It is a pure function.
 func Replay(group string, observations []Observation, limits Limits, period Period) Diagnosis {
-	h := newHistory(group, observations, limits)
+	h := newHistory(group, observations, limits, period)
 	d, all := diagnose(h)
-	d.Timeline = timelineBuilder{h}.timeline(all, period)
+	d.Timeline = timelineBuilder{h}.timeline(all)
 	return d
 }
 
 // timelineBuilder derives a [Timeline] from a history and its findings.
 type timelineBuilder struct{ *history }
 
-func (b timelineBuilder) timeline(all []*finding, period Period) *Timeline {
-	t := &Timeline{Span: period.Span}
-	if n := len(b.all); n > 0 {
-		if t.From.IsZero() {
-			t.From = b.all[0].At
-		}
-		if t.To.IsZero() {
-			t.To = b.all[n-1].At
-		}
-		if period.Seen == nil {
-			period.Seen = []Span{{b.all[0].At, b.all[n-1].At}}
-		}
-	}
-	t.From, t.To = t.From.UTC(), t.To.UTC()
-	for _, r := range b.rebalances {
+func (b timelineBuilder) timeline(all []*finding) *Timeline {
+	t := &Timeline{Span: b.period.Span, Unseen: b.unseen}
+	for _, r := range b.counted() {
 		if r.at.Before(t.From) || r.at.After(t.To) {
 			continue
 		}
@@ -157,69 +134,5 @@ func (b timelineBuilder) timeline(all []*finding, period Period) *Timeline {
 	memberships := b.memberships(states, t.To)
 	t.Clients = b.clients(t, memberships, all)
 	t.Unowned = b.unowned(t, states, memberships)
-	t.Unseen = b.unseen(t, period.Seen)
 	return t
-}
-
-// clip clamps a period to the timeline.
-func (t *Timeline) clip(from, to time.Time) Span {
-	within := func(at time.Time) time.Time {
-		if at.Before(t.From) {
-			return t.From
-		}
-		if at.After(t.To) {
-			return t.To
-		}
-		return at.UTC()
-	}
-	return Span{within(from), within(to)}
-}
-
-// minUnseen is the shortest gap that counts as unobserved. It must exceed the
-// poll interval.
-const minUnseen = 2 * pollInterval
-
-// unseen returns the periods outside seen, and those in which generations are
-// missing. The time between consecutive generations in member logs counts as
-// observed.
-func (b timelineBuilder) unseen(t *Timeline, seen []Span) []Span {
-	var lost []Span
-	first := slices.IndexFunc(b.all, func(o Observation) bool { return o.Record != nil })
-	if first >= 0 && (b.all[first].Record.Tombstone || b.all[first].Record.Generation > 1) {
-		lost = append(lost, Span{t.From, b.all[first].At}) // earlier records were compacted
-	}
-	for _, r := range b.rebalances {
-		switch {
-		case r.beforeAt.IsZero():
-		case r.unseen > 0:
-			lost = append(lost, Span{r.beforeAt, r.at})
-		case r.source == SourceMember:
-			seen = append(seen[:len(seen):len(seen)], Span{r.beforeAt, r.at})
-		}
-	}
-	until := t.From
-	for _, s := range union(seen) {
-		lost = append(lost, Span{until, s.From})
-		until = s.To
-	}
-	lost = append(lost, Span{until, t.To})
-	for i := range lost {
-		lost[i] = t.clip(lost[i].From, lost[i].To)
-	}
-	return union(slices.DeleteFunc(lost, func(s Span) bool { return s.To.Sub(s.From) < minUnseen }))
-}
-
-// union merges overlapping spans.
-func union(spans []Span) []Span {
-	var merged []Span
-	for _, s := range slices.SortedFunc(slices.Values(spans), func(a, b Span) int { return a.From.Compare(b.From) }) {
-		if n := len(merged); n > 0 && !s.From.After(merged[n-1].To) {
-			if s.To.After(merged[n-1].To) {
-				merged[n-1].To = s.To
-			}
-			continue
-		}
-		merged = append(merged, s)
-	}
-	return merged
 }

@@ -101,9 +101,9 @@ func requestReasons(h *history) []string {
 		if !r.isQuiet() || !r.isRequested() {
 			continue
 		}
-		if reason := r.describeCauses(); reason != "" && !seen[reason] {
-			seen[reason] = true
-			reasons = append(reasons, reason)
+		if r.why != "" && !seen[r.why] {
+			seen[r.why] = true
+			reasons = append(reasons, r.why)
 		}
 	}
 	return reasons

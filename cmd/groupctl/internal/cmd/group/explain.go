@@ -22,7 +22,7 @@ import (
 
 func newExplainCommand(s *session.Session) *cobra.Command {
 	var duration, stallAfter time.Duration
-	var since, html string
+	var since, until, html string
 	var events []string
 	command := &cobra.Command{
 		Use:   "explain GROUP",
@@ -35,6 +35,9 @@ The command reads the group's last hour (--since) from __consumer_offsets, and p
 coordinator for five seconds (--for). If that topic is not readable, or if no rebalance
 completes, polling is the only source, so poll longer, such as --for 2m. Ctrl-C stops polling
 and prints the diagnosis so far. A second Ctrl-C exits immediately.
+
+--until TIME diagnoses the rebalances of the hour before that time. It reads only the history,
+without polling, and reaches periods that other groups' commits have pushed beyond the read limit.
 
 --events FILE adds a member's log to the evidence, and can be repeated. A client that the
 coordinator rejects appears only in its own log, and so does the reason why a handler or a
@@ -53,6 +56,7 @@ DESCRIBE_CONFIGS on the topics and on __consumer_offsets.`,
 		Example: `  groupctl -b localhost:9092 group explain orders
   groupctl -b localhost:9092 group explain orders --events pod-1.jsonl --events pod-2.jsonl
   groupctl -b localhost:9092 group explain orders --since 2026-01-31T12:00:00Z
+  groupctl -b localhost:9092 group explain orders --until 2026-01-31T14:05:00Z
   groupctl -b localhost:9092 group explain orders --html orders.html
   groupctl -b localhost:9092 -o json group explain orders | jq -r '.data.verdicts[0].says'`,
 		Annotations: map[string]string{output.SchemaAnnotation: "group-explain"},
@@ -61,6 +65,7 @@ DESCRIBE_CONFIGS on the topics and on __consumer_offsets.`,
 	command.Flags().DurationVar(&duration, "for", 5*time.Second, "how long to poll the coordinator, such as 2m")
 	command.Flags().DurationVar(&stallAfter, "stall-after", time.Minute, "report a partition as stalled once records have waited this long without a change of its committed offset; unless you set it, a group that commits rarely or is catching up gets longer")
 	command.Flags().StringVar(&since, "since", "1h", "start of the history and of --events: a duration such as 30m, or a time such as 2026-01-31T12:00:00Z")
+	command.Flags().StringVar(&until, "until", "", "end of the history, as a duration or a time; unless you set --since, the history starts an hour earlier")
 	command.Flags().StringArrayVar(&events, "events", nil, "a member's log file, with one JSON object per line, or - for standard input; repeatable")
 	command.Flags().StringVar(&html, "html", "", "also write an HTML report with a member timeline to this file")
 	command.RunE = func(command *cobra.Command, args []string) error {
@@ -70,15 +75,12 @@ DESCRIBE_CONFIGS on the topics and on __consumer_offsets.`,
 		if stallAfter <= 0 {
 			return exit.Usagef("--stall-after must be positive, such as --stall-after 5m")
 		}
-		now := time.Now()
-		from, err := cmdline.ParseTime("since", since, now, s.Warn)
+		how, err := parsePeriod(since, until, command.Flags().Changed("since"), s.Warn)
 		if err != nil {
 			return err
 		}
-		if !from.At.Before(now) {
-			return cmdline.NotPast(since)
-		}
-		how := inspect.Explaining{For: duration, Since: now.Sub(from.At), Timeline: html != ""}
+		how.For = duration
+		how.Timeline = html != ""
 		if command.Flags().Changed("stall-after") { // also if the environment or a profile set it
 			how.Limits.StallAfter = stallAfter
 		}
@@ -116,7 +118,8 @@ DESCRIBE_CONFIGS on the topics and on __consumer_offsets.`,
 			},
 			HasData: func(d explain.Diagnosis) bool {
 				hasProblem := slices.ContainsFunc(d.Verdicts, func(v explain.Verdict) bool { return isProblem(v.Cause) })
-				return d.State != "" || d.Rebalances > 0 || hasProblem
+				hasPast := !how.Until.IsZero() && len(d.Sources) > 0
+				return d.State != "" || d.Rebalances > 0 || hasProblem || hasPast
 			},
 			ExplainsFailure: func(d explain.Diagnosis) bool {
 				return len(d.Verdicts) > 0 && d.Verdicts[0].Cause == explain.BrokerFault
@@ -137,6 +140,33 @@ DESCRIBE_CONFIGS on the topics and on __consumer_offsets.`,
 	return command
 }
 
+// parsePeriod converts --since and --until. Both count back from now, except that the default of --since counts back
+// from --until.
+func parsePeriod(since, until string, hasSince bool, warn func(string)) (how inspect.Explaining, err error) {
+	now := time.Now()
+	from, err := cmdline.ParseTime("since", since, now, warn)
+	if err != nil {
+		return how, err
+	}
+	to, err := cmdline.ParseTime("until", until, now, warn)
+	if err != nil {
+		return how, err
+	}
+	how = inspect.Explaining{Since: now.Sub(from.At), Until: to.At}
+	switch {
+	case !from.At.Before(now):
+		return how, cmdline.NotPast(since)
+	case to.At.After(now):
+		return how, exit.Usagef("--until %q is in the future; check its time zone, or omit it", until)
+	case until == "", !hasSince:
+	case !from.At.Before(to.At):
+		return how, exit.Usagef("--since %q is not before --until %q; choose an earlier --since", since, until)
+	default:
+		how.Since = to.At.Sub(from.At)
+	}
+	return how, nil
+}
+
 // explainStatus returns the status line of a diagnosis that has run for the given time.
 func explainStatus(how inspect.Explaining, elapsed time.Duration) string {
 	select {
@@ -145,7 +175,7 @@ func explainStatus(how inspect.Explaining, elapsed time.Duration) string {
 	default:
 	}
 	elapsed = elapsed.Truncate(time.Second)
-	if elapsed >= how.For {
+	if elapsed >= how.For || !how.Until.IsZero() {
 		return fmt.Sprintf("groupctl: finishing the diagnosis, %v so far", elapsed)
 	}
 	return fmt.Sprintf("groupctl: polling the group, %v of %v; Ctrl-C shows the diagnosis so far", elapsed, how.For)

@@ -41,11 +41,32 @@ func diagnosisText(t *output.Table, d explain.Diagnosis) {
 		}
 		t.Paragraph("   → ", "     ", short(adviceOnce(v.Do, d.Verdicts[:i])))
 	}
+	reasons(t, d.Reasons)
 	if len(d.Unknown) > 0 {
 		t.Gap()
 		for _, u := range d.Unknown {
 			t.Paragraph("not seen: ", "          ", short(u))
 		}
+	}
+}
+
+// maxReasons is how many reasons are printed without -o wide.
+const maxReasons = 10
+
+// reasons prints the latest reasons that the group's leaders announced.
+func reasons(t *output.Table, all []explain.Reason) {
+	if len(all) == 0 {
+		return
+	}
+	title := "the leader's reasons:"
+	if len(all) > maxReasons && !t.Wide() {
+		title = fmt.Sprintf("the leader's last %d of %d reasons (-o wide shows all):", maxReasons, len(all))
+		all = all[len(all)-maxReasons:]
+	}
+	t.Gap()
+	t.Line("", title)
+	for _, r := range all {
+		t.Paragraph(fmt.Sprintf("   %s  ", output.Clock(r.At, "")), "              ", fmt.Sprintf("generation %d: %q", r.Generation, r.Text))
 	}
 }
 

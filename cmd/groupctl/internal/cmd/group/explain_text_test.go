@@ -34,6 +34,10 @@ func TestDiagnosisText(t *testing.T) {
 	for i := range int32(8) {
 		record(5*time.Minute+time.Duration(i)*time.Minute, 10+i, "a-1", "b-1", "c-1")
 	}
+	for _, o := range seen[1:] {
+		o.Record.Reason = "unknown"
+	}
+	seen[7].Record.Reason = "joined c-1\x1b[2J"
 	look := &watch.Group{Group: "orders", Type: "classic", State: "Stable"}
 	seen = append(seen, explain.Observation{At: begin.Add(14 * time.Minute), Source: explain.SourcePoll, Look: look})
 	var out bytes.Buffer

@@ -33,8 +33,8 @@ func newDumpCommand(s *session.Session) *cobra.Command {
 		Short: "Show the history of a group from __consumer_offsets",
 		Long: `Show a group's records in __consumer_offsets, oldest first:
 
-  - classic groups: each generation, with its leader, the members that joined and left, and
-    the winner of a groupkit election
+  - classic groups: each generation, with its leader, the members that joined and left, the
+    reason that a groupkit leader announced, and the winner of a groupkit election
   - consumer, share and streams groups: epochs, members, and target and current assignments
   - all groups: offset commits with their transaction outcome, and deletions
 

@@ -149,6 +149,9 @@ func (w entryFormatter) generation(g *inspect.LoggedGeneration) string {
 	if len(g.Left) > 0 {
 		text += "; left: " + w.members(g.Left)
 	}
+	if g.Reason != nil {
+		text += fmt.Sprintf("; reason: %q", *g.Reason)
+	}
 	return text
 }
 

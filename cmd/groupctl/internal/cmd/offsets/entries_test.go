@@ -17,3 +17,12 @@ func TestGenerationOfAnElection(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestGenerationQuotesItsReason(t *testing.T) {
+	entry := inspect.LogEntry{Kind: inspect.LogGeneration, Generation: &inspect.LoggedGeneration{
+		Generation: 4, Members: make([]inspect.LoggedMember, 2), Reason: new("forced: \x1b[2J\n"),
+	}}
+	if got, want := (entryFormatter{member: output.ShortID}).entry(&entry), `4, 2 members; reason: "forced: \x1b[2J\n"`; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
