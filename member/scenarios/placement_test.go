@@ -145,3 +145,31 @@ func TestPlacementOfRetriesFollowsTheirTopic(t *testing.T) {
 		})
 	}
 }
+
+func TestPlacementEvensOutATopicThatADeployAdds(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("orders", 24)
+		kafka.CreateTopic("clicks", 12)
+		start := func(topics ...string) (members []*membertest.Member) {
+			for range 3 {
+				members = append(members, kafka.Start(member.Config{Group: "g", Topics: topics}, acceptBatch))
+				time.Sleep(20 * time.Second)
+			}
+			return members
+		}
+		old := start("orders")
+		deployed := start("orders", "clicks")
+		for _, m := range old {
+			if err := m.Stop(); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(20 * time.Second)
+		}
+		for _, m := range deployed {
+			clicks := slices.DeleteFunc(m.Partitions(), func(p member.PartitionStatus) bool { return p.Topic != "clicks" })
+			if len(clicks) != 4 || len(m.Partitions()) != 12 {
+				t.Errorf("got %d partitions, %d of them of clicks; want 12 and 4", len(m.Partitions()), len(clicks))
+			}
+		}
+	})
+}
