@@ -19,6 +19,26 @@ func twoMembers(topics ...assign.Topic) assign.Group {
 	return assign.Group{Members: []assign.Member{{ID: "a", Topics: names}, {ID: "b", Topics: names}}, Topics: topics}
 }
 
+// Partitions 0 and 1 hold large tenants. Without a labeled member, they stay unassigned.
+func ExampleRequire() {
+	tenants := assign.Require("tenants", func(c assign.Candidate) bool {
+		return c.Partition >= 2 || c.Member.Labels["size"] == "large"
+	})
+
+	plan, err := tenants.Assign(twoMembers(assign.Topic{Name: "jobs", Partitions: 4}))
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(plan.Assignment)
+	for _, unmet := range plan.Unmet {
+		fmt.Printf("%s[%d]: %s\n", unmet.Topic, unmet.Partition, unmet.Reason)
+	}
+	// Output:
+	// map[a:[{jobs [2]}] b:[{jobs [3]}]]
+	// jobs[0]: the rule "tenants" accepts no subscriber
+	// jobs[1]: the rule "tenants" accepts no subscriber
+}
+
 // While a stable member runs, a canary gets at most partition 0.
 func ExamplePrefer() {
 	canary := assign.Prefer("canary", func(c assign.Candidate) bool {

@@ -38,7 +38,7 @@ func LimitMoves(a Assignor, most int) Assignor {
 	limit := func(g Group) (Plan, error) {
 		plan, err := call(a, g)
 		isRequired := IsPartial(a)
-		isExempt := len(plan.Withheld) > 0 || plan.Partial && !isRequired
+		isExempt := len(plan.Withheld) > 0 || (plan.Partial && !isRequired)
 		if err != nil || isExempt || Validate(g, plan) != nil {
 			return plan, err
 		}
