@@ -2,7 +2,7 @@
 // how many records are redelivered. For consumers that load state, it measures how long records wait
 // during a scale-up and a deploy.
 //
-//	go run ./deploy [-setups "groupkit,kgo"] [-repeat deploy]
+//	go run ./deploy [-setups "groupkit,kgo"] [-repeat deploy] [-quiet 3m]
 //
 // `make bench-deploy` runs it, and it prints the tables of docs/reference/benchmarks.md. simulate/deploy_test.go
 // measures the same in virtual time, for CI.
@@ -19,8 +19,10 @@
 //     broker.session.timeout.ms is 5 s.
 //
 // Each setup runs alone, once the machine is idle; only the two stateful setups run side by side. All clients have
-// the same fetch wait, a 45 s session, and a commit every second. The default heartbeat interval is 500 ms for
-// groupkit, and 3 s for the others.
+// the same fetch wait, a 45 s session, and a commit every second. Their default heartbeat interval is 3 s.
+//
+// groupkit heartbeats faster for two minutes after a rebalance, such as the one that starts the group. With -quiet, the
+// group first runs for that long without a rebalance, as it usually has before a deploy.
 //
 // Single runs vary, and -repeat measures five. In a coordinator failure, it varies most how many members of a peer
 // drop their partitions.
@@ -49,6 +51,7 @@ import (
 	"os/signal"
 	"slices"
 	"syscall"
+	"time"
 
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/suite/internal/peers"
@@ -63,17 +66,18 @@ func main() {
 	}
 	chosen := flag.String("setups", "", "comma-separated names of the setups to measure; all if empty")
 	repeat := flag.String("repeat", "", "measure only this disruption (deploy, crash or coordinator), five times")
+	quiet := flag.Duration("quiet", 0, "how long a stateless group runs without a rebalance before its first disruption")
 	flag.Parse()
 	log.SetFlags(log.Ltime)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := compare(ctx, *chosen, disruption(*repeat)); err != nil {
+	if err := compare(ctx, *chosen, disruption(*repeat), *quiet); err != nil {
 		log.Fatal(err)
 	}
 }
 
 // compare runs the scenarios of the named setups.
-func compare(ctx context.Context, names string, repeat disruption) error {
+func compare(ctx context.Context, names string, repeat disruption, quiet time.Duration) error {
 	setups, err := choose(names)
 	if err != nil {
 		return err
@@ -90,7 +94,7 @@ func compare(ctx context.Context, names string, repeat disruption) error {
 		}
 	}
 	if len(stateless) > 0 {
-		if err := compareStateless(ctx, stateless, repeat); err != nil {
+		if err := compareStateless(ctx, stateless, repeat, quiet); err != nil {
 			return err
 		}
 	}
@@ -102,7 +106,7 @@ func compare(ctx context.Context, names string, repeat disruption) error {
 
 // compareStateless measures a deploy, a crash and a coordinator failure, and prints their table. With
 // repeat, the setups take turns at that disruption.
-func compareStateless(ctx context.Context, setups []setup, repeat disruption) (err error) {
+func compareStateless(ctx context.Context, setups []setup, repeat disruption, quiet time.Duration) (err error) {
 	if slices.ContainsFunc(setups, func(s setup) bool { return s.java != nil }) {
 		if err := peers.BuildJava(ctx); err != nil {
 			return err
@@ -123,7 +127,7 @@ func compareStateless(ctx context.Context, setups []setup, repeat disruption) (e
 		runs, measured = 5, []disruption{repeat}
 	}
 	for _, s := range slices.Repeat(setups, runs) {
-		r, err := try(ctx, c, s, measured)
+		r, err := try(ctx, c, s, measured, quiet)
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.Name, err)
 		}

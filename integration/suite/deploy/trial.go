@@ -71,7 +71,7 @@ func newTrial(c *cluster.Cluster, client *kgo.Client) *trial {
 }
 
 // try measures a stateless setup.
-func try(ctx context.Context, c *cluster.Cluster, s setup, measured []disruption) (result, error) {
+func try(ctx context.Context, c *cluster.Cluster, s setup, measured []disruption, quiet time.Duration) (result, error) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Seeds()...))
 	if err != nil {
 		return result{}, err
@@ -82,7 +82,7 @@ func try(ctx context.Context, c *cluster.Cluster, s setup, measured []disruption
 		return result{}, err
 	}
 	g := t.groups[0]
-	impacts, err := t.run(ctx, g, measured)
+	impacts, err := t.run(ctx, g, measured, quiet)
 	if err := errors.Join(err, g.stop()); err != nil {
 		return result{}, err
 	}
@@ -109,7 +109,7 @@ func (t *trial) prepare(ctx context.Context, setups []setup) error {
 	return createTopic(ctx, t.client, t.topic, others[0])
 }
 
-func (t *trial) run(ctx context.Context, g *group, measured []disruption) (map[disruption]impact, error) {
+func (t *trial) run(ctx context.Context, g *group, measured []disruption, quiet time.Duration) (map[disruption]impact, error) {
 	for i := range members {
 		if err := g.start(i, time.Second); err != nil {
 			return nil, err
@@ -121,6 +121,9 @@ func (t *trial) run(ctx context.Context, g *group, measured []disruption) (map[d
 	defer cancel(nil)
 	writing.Go(func() { cancel(write(ctx, t.cluster.Seeds(), t.topic, t.writes)) })
 	if err := t.settle(ctx, g); err != nil {
+		return nil, err
+	}
+	if err := pause(ctx, quiet); err != nil {
 		return nil, err
 	}
 	if err := t.awaitIdle(ctx, g); err != nil {
