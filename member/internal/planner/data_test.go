@@ -92,13 +92,23 @@ func TestOnlyAPartialAssignorLeavesPartitionsUnassigned(t *testing.T) {
 	}
 }
 
-func TestTheLeaderAnnouncesItselfOnlyOnRequest(t *testing.T) {
-	for announce, want := range map[bool][2]string{false: {}, true: {"me", "first"}} {
+func TestTheLeaderAnnouncesItselfOnlyOnRequestAndToOurMembers(t *testing.T) {
+	for _, announce := range []bool{false, true} {
 		l := newLeader(t, Config{})
 		l.announce = func() bool { return announce }
-		got, err := groupmeta.DecodeAssignment(l.sync(2, l.member("me"), l.member("you"))["you"])
-		if err != nil || [2]string{got.Leader, got.Reason} != want {
-			t.Errorf("got %+v and error %v, want the leader and reason %q", got, err, want)
+		with := func(id string, userData []byte) joinedMember {
+			return joined(id, groupmeta.EncodeSubscription(l.protocol.Name, []string{"t"}, nil, -1, userData))
+		}
+		assignments := l.sync(2, with("me", nil), with("ours", memberbytes.JoinNote{}.Encode(-1)), with("plain", nil), with("foreign", []byte("other data")))
+		for id, isTold := range map[string]bool{"me": announce, "ours": announce, "plain": false, "foreign": false} {
+			var want [2]string
+			if isTold {
+				want = [2]string{"me", "first"}
+			}
+			got, err := groupmeta.DecodeAssignment(assignments[id])
+			if err != nil || [2]string{got.Leader, got.Reason} != want {
+				t.Errorf("%s got %+v and error %v, want the leader and reason %q", id, got, err, want)
+			}
 		}
 	}
 }
