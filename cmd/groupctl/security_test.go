@@ -141,7 +141,7 @@ func TestEncodingOfANonASCIIPassword(t *testing.T) {
 			{withConfig, properties + `"pä";`, false},
 			{withPasswordFile, "pä\r\n", true},
 			{withPasswordFile, "\xFF\xFEp\x00\xE4\x00\r\x00\n\x00", true},
-			{withPasswordFile, "p\xE4\r\n", false},
+			{withPasswordFile, "pÃ¤\r\n", false}, // encoded twice
 		} {
 			folder := files(t, map[string]string{"file": test.content})
 			result := fake.run(t, append(inFolder(folder, test.args), "topic", "leaders")...)
@@ -151,6 +151,8 @@ func TestEncodingOfANonASCIIPassword(t *testing.T) {
 				result.wantCode(exit.Failure).wantStderr("non-ASCII characters, so check its encoding")
 			}
 		}
+		folder := files(t, map[string]string{"file": "p\xE4\r\n"})
+		fake.run(t, append(inFolder(folder, withPasswordFile), "topic", "leaders")...).wantCode(exit.Usage).wantStderr("not valid UTF-8")
 	})
 }
 

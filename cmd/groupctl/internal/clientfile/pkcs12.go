@@ -56,7 +56,11 @@ func decodePKCS12(content []byte, password string) (pkcs12Entries, error) {
 	if err == nil || errors.Is(err, pkcs12.ErrIncorrectPassword) {
 		return pkcs12Entries{trusted: trusted}, err
 	}
-	// That call has verified the store's integrity if, and only if, it rejects another password.
+	// A store without a MAC has no password, and Java ignores the one that is set.
+	if trusted, err := pkcs12.DecodeTrustStore(content, ""); err == nil {
+		return pkcs12Entries{trusted: trusted}, nil
+	}
+	// The first call has verified the store's integrity if, and only if, it rejects another password.
 	if _, err := pkcs12.DecodeTrustStore(content, password+"?"); errors.Is(err, pkcs12.ErrIncorrectPassword) {
 		entries, err := decodeBags(content, password)
 		if err == nil || errors.Is(err, errIterations) {

@@ -20,13 +20,16 @@ import (
 
 // keytoolStores generates testdata/java: key stores with a self-signed certificate for "client", and
 // truststores with only a certificate.
-const keytoolStores = `set -e; cd testdata/java; rm -f own.* trusted.*
+const keytoolStores = `set -e; export LC_ALL=C.UTF-8; cd testdata/java; rm -f own.* trusted.*
 key() { keytool -genkeypair -alias client -keyalg EC -dname CN=client -validity 36500 -storepass changeit "$@"; }
 key -keystore own.p12 -storetype PKCS12
 key -keystore own.jks -storetype JKS -keypass other-key
 keytool -exportcert -alias client -keystore own.p12 -storepass changeit -file trusted.der
 keytool -importcert -noprompt -alias a -file trusted.der -keystore trusted.p12 -storetype PKCS12 -storepass changeit
 keytool -importcert -noprompt -alias a -file trusted.der -keystore trusted.jks -storetype JKS -storepass changeit
+keytool -importcert -noprompt -alias a -file trusted.der -keystore trusted.umlaut.jks -storetype JKS -storepass pässword
+keytool -importcert -noprompt -alias a -file trusted.der -keystore trusted.open.p12 -storetype PKCS12 -storepass changeit \
+	-J-Dkeystore.pkcs12.certProtectionAlgorithm=NONE -J-Dkeystore.pkcs12.macAlgorithm=NONE
 openssl pkcs12 -in own.p12 -passin pass:changeit -nodes -nocerts | openssl pkcs8 -topk8 -v2 aes-256-cbc -passout pass:changeit -out own.pem
 openssl x509 -inform DER -in trusted.der >> own.pem
 rm trusted.der`
@@ -47,6 +50,9 @@ func TestStoresOfJavaAreRead(t *testing.T) {
 		{trusted + "trusted.p12" + trustedPassword, true, false, ""},
 		{trusted + "trusted.jks\nssl.truststore.type=JKS" + trustedPassword, true, false, ""},
 		{trusted + "trusted.jks", true, false, ""}, // as in Java, the password only verifies integrity
+		{trusted + "trusted.open.p12" + trustedPassword, true, false, ""},
+		{trusted + "trusted.umlaut.jks\nssl.truststore.password=p\\u00e4ssword", true, false, ""},
+		{trusted + "trusted.umlaut.jks\nssl.truststore.password=p\\u00f6ssword", false, false, "its password is missing or wrong"},
 		{trusted + "own.p12" + trustedPassword, true, false, ""},
 		{trusted + "own.jks" + trustedPassword, true, false, ""},
 		{own + "own.p12" + ownPassword, false, true, ""},

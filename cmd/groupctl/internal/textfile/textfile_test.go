@@ -2,6 +2,7 @@ package textfile
 
 import (
 	"bufio"
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -57,7 +58,7 @@ func TestAllEncodingsDecodeToTheSameText(t *testing.T) {
 func TestEncodingsWithNULAreRejectedByName(t *testing.T) {
 	for _, content := range []string{"\xFF\xFE\x00\x00a\x00\x00\x00", "\x00\x00\xFE\xFF\x00\x00\x00a", utf16Of("a=1", true), utf16Of("a=1", false)} {
 		stream := func(content []byte) (string, error) {
-			text, err := io.ReadAll(RejectNUL(NewReader(strings.NewReader(string(content)))))
+			text, err := io.ReadAll(Strict(NewReader(strings.NewReader(string(content)))))
 			return string(text), err
 		}
 		for _, decode := range []func([]byte) (string, error){Decode, DecodeProperties, stream} {
@@ -68,10 +69,22 @@ func TestEncodingsWithNULAreRejectedByName(t *testing.T) {
 	}
 }
 
+func TestEncodingsOtherThanUTF8AreRejectedByName(t *testing.T) {
+	for content, want := range map[string]error{
+		"m\xFCnchen\n": ErrNotUTF8, "caf\xE9": ErrNotUTF8, "\xEF\xBB\xBFm\xFCnchen": ErrNotUTF8, "münchen ☕": nil,
+	} {
+		_, whole := Decode([]byte(content))
+		_, streamed := io.ReadAll(Strict(NewReader(iotest.OneByteReader(strings.NewReader(content)))))
+		if !errors.Is(whole, want) || !errors.Is(streamed, want) {
+			t.Errorf("%q: got %v, and %v from a stream, want %v", content, whole, streamed, want)
+		}
+	}
+}
+
 func TestALineArrivesBeforeTheNextIsWritten(t *testing.T) {
 	in, out := io.Pipe()
 	defer out.Close()
-	lines := bufio.NewReader(NewReader(in))
+	lines := bufio.NewReader(Strict(NewReader(in)))
 	for _, line := range []string{"{}\r\n", "\n", "ä\n"} {
 		go func() { _, _ = io.WriteString(out, line) }()
 		if got, err := lines.ReadString('\n'); err != nil || got != line {

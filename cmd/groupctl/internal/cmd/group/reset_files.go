@@ -11,7 +11,6 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"unicode/utf8"
 
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/output"
@@ -41,7 +40,7 @@ func (in input) read(ctx context.Context, decode func(io.Reader) error) error {
 	file, err := textfile.Open(ctx, in.path, in.stdin)
 	if err == nil {
 		defer file.Close()
-		err = decode(textfile.RejectNUL(http.MaxBytesReader(nil, file, maxFileBytes)))
+		err = decode(textfile.Strict(http.MaxBytesReader(nil, file, maxFileBytes)))
 	}
 	_, unreadable := errors.AsType[*os.PathError](err)
 	switch {
@@ -62,14 +61,25 @@ func isTooLarge(err error) bool {
 	return is
 }
 
-// listSizes counts the entries of an undo file or a plan, without storing them.
-type listSizes struct {
-	Offsets, Warnings, Errors []struct{}
-	Data                      struct{ Partitions []struct{} }
+// fileLists are the lists of an undo file or a plan.
+type fileLists struct {
+	Offsets, Warnings, Errors boundedList
+	Data                      struct{ Partitions boundedList }
 }
 
-func (s listSizes) longest() int {
-	return max(len(s.Offsets), len(s.Warnings), len(s.Errors), len(s.Data.Partitions))
+// A boundedList checks the length of a list without storing it. It sees each value of a repeated key.
+type boundedList struct{}
+
+var errTooManyEntries = fmt.Errorf("it has more than %d entries; %s", maxFileEntries, sizeAdvice)
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (*boundedList) UnmarshalJSON(text []byte) error {
+	var entries []struct{}
+	err := json.Unmarshal(text, &entries)
+	if len(entries) > maxFileEntries {
+		return errTooManyEntries
+	}
+	return err
 }
 
 // decodeJSON decodes a file that groupctl wrote into each target.
@@ -77,18 +87,12 @@ func decodeJSON(text io.Reader, targets ...any) error {
 	decoder := json.NewDecoder(text)
 	var raw json.RawMessage
 	err := decoder.Decode(&raw)
-	if _, unreadable := errors.AsType[*os.PathError](err); unreadable || isTooLarge(err) {
-		return err
-	}
-	if !utf8.Valid(raw) { // package json would replace the characters
-		return errors.New("it is not valid UTF-8; save it as UTF-8")
-	}
-	var sizes listSizes
 	if err == nil {
-		err = json.Unmarshal(raw, &sizes)
+		err = json.Unmarshal(raw, new(fileLists))
 	}
-	if sizes.longest() > maxFileEntries {
-		return fmt.Errorf("it has more than %d entries; %s", maxFileEntries, sizeAdvice)
+	_, unreadable := errors.AsType[*os.PathError](err)
+	if unreadable || isTooLarge(err) || errors.Is(err, textfile.ErrNotUTF8) || errors.Is(err, errTooManyEntries) {
+		return err
 	}
 	for _, target := range targets {
 		if err == nil {

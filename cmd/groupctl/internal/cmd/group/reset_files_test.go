@@ -1,6 +1,8 @@
 package group
 
 import (
+	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"path/filepath"
@@ -42,15 +44,21 @@ func TestOversizedFilesAreErrors(t *testing.T) {
 	if _, err := act.ReadOffsets(limited("t,0,1500\n", 6), "g"); !isTooLarge(err) {
 		t.Errorf("CSV: got %v, want an error about the size", err)
 	}
-	text := `{"offsets": [` + strings.Repeat("{},", maxFileEntries) + `{}]}`
-	if err := decodeJSON(strings.NewReader(text), &saved); err == nil || saved.Offsets != nil {
-		t.Errorf("too many entries: got %v and %d decoded offsets, want an error and none", err, len(saved.Offsets))
+	long := "[" + strings.Repeat("{},", maxFileEntries) + "{}]"
+	for _, format := range []string{`{"offsets": %s}`, `{"offsets": %s, "offsets": []}`, `{"data": {"partitions": %s}, "Data": {"partitions": null}}`} {
+		if err := decodeJSON(strings.NewReader(fmt.Sprintf(format, long)), &saved); !errors.Is(err, errTooManyEntries) || saved.Offsets != nil {
+			t.Errorf("%s: got %v and %d decoded offsets, want too many entries and none", format, err, len(saved.Offsets))
+		}
 	}
 }
 
-func TestUndoFileInAnotherEncodingIsRejectedByName(t *testing.T) {
-	var saved act.SavedOffsets
-	if err := decodeJSON(strings.NewReader("{\"group\": \"m\xFCller\"}"), &saved); err == nil || !strings.Contains(err.Error(), "UTF-8") {
-		t.Errorf("got %v and the group %q, want an error about UTF-8", err, saved.Group)
+func TestFilesInAnotherEncodingAreRejectedByName(t *testing.T) {
+	from := func(text string) input { return input{flag: "f", path: "-", stdin: strings.NewReader(text)} }
+	_, undo := readOffsets(t.Context(), from("{\"group\": \"m\xFCller\"}"), "müller")
+	_, offsets := readPositions(t.Context(), from("m\xFCller,orders,0,5\n"), "müller")
+	for _, err := range []error{undo, offsets} {
+		if err == nil || !strings.HasSuffix(err.Error(), "save it as UTF-8") {
+			t.Errorf("got %v, want an error about UTF-8", err)
+		}
 	}
 }

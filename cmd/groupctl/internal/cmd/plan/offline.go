@@ -31,7 +31,7 @@ func planOffline(ctx context.Context, s *session.Session, flags planFlags) error
 	// Assignors ignore ctx, so an interrupt must not wait for them.
 	ended := make(chan end, 1)
 	go func() {
-		counts, err := offline.Solver{Settle: flags.settle}.Run(ctx, textfile.RejectNUL(in), s.Stdout)
+		counts, err := offline.Solver{Settle: flags.settle}.Run(ctx, textfile.Strict(in), s.Stdout)
 		ended <- end{counts, err}
 	}()
 	s.SetExitCode(exit.Failure)
