@@ -20,3 +20,9 @@ func IsUnreadable(err error) bool {
 	// kgo exports no error for an invalid response size.
 	return err != nil && strings.Contains(err.Error(), "response size ")
 }
+
+// Implausible is the error of a valid response whose content cannot be used.
+type Implausible string
+
+// Error implements error.
+func (i Implausible) Error() string { return string(i) }
