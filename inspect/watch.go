@@ -134,16 +134,26 @@ func (in *Inspector) Watch(ctx context.Context, what Watched) iter.Seq2[watch.Ev
 		if len(what.Topics) > 0 {
 			config.Topics = what.Topics
 		}
-		differ := watch.NewDiffer(config)
-		for update := range poll.Updates(ctx, in.source(), poll.Options(what)) {
-			for _, event := range update(differ) {
-				event.At, event.After = event.At.UTC(), event.After.UTC()
-				if !yield(event, nil) {
-					return
-				}
+		for in.watchCluster(ctx, what, watch.NewDiffer(config), yield) {
+		}
+	}
+}
+
+// watchCluster yields the events of one cluster, and reports whether another has replaced it. Epochs, offsets and
+// generations cannot be compared across clusters.
+func (in *Inspector) watchCluster(ctx context.Context, what Watched, differ *watch.Differ, yield func(watch.Event, error) bool) (isReplaced bool) {
+	for update := range poll.Updates(ctx, in.source(), poll.Options(what)) {
+		for _, event := range update(differ) {
+			event.At, event.After = event.At.UTC(), event.After.UTC()
+			if !yield(event, nil) {
+				return false
+			}
+			if event.Snapshot != nil && event.Snapshot.NewClusterID != "" {
+				return true
 			}
 		}
 	}
+	return false
 }
 
 func (in *Inspector) source() poll.Source {

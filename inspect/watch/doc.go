@@ -17,5 +17,5 @@
 // those observations. Otherwise the cause is [CauseUnknown], and Evidence says what is missing.
 //
 // No change is reported twice. A result that is older than the known state, such as metadata from a
-// lagging broker, is ignored.
+// lagging broker, is ignored. So each cluster needs its own Differ.
 package watch

@@ -73,6 +73,9 @@ type Snapshot struct {
 	// AbsentTopics are topics that are watched by name but do not exist or are not authorized. It
 	// is set together with Brokers and Partitions.
 	AbsentTopics []string `json:"absentTopics,omitempty"`
+	// NewClusterID means that the brokers' address now leads to another cluster, which has this ID. All earlier
+	// state ends with this event, including outages and stalls, and new snapshots follow.
+	NewClusterID string `json:"newClusterId,omitempty"`
 }
 
 // BrokerChange reports that a broker joined or left the set of live brokers. It also reports a live

@@ -115,6 +115,9 @@ func snapshotLines(s *watch.Snapshot) []watchLine {
 	add := func(kind, format string, args ...any) {
 		lines = append(lines, watchLine{kind, fmt.Sprintf(format, args...)})
 	}
+	if s.NewClusterID != "" {
+		add("cluster", "the address now leads to another cluster, %s; starting again", output.Printable(s.NewClusterID))
+	}
 	if s.Brokers != nil {
 		offline, behind := 0, 0
 		for _, p := range s.Partitions {
