@@ -67,6 +67,11 @@ func TestExitCodesOfLimits(t *testing.T) {
 		check("group describe stopped --max-age 5m1s --max-lag 6", exit.LimitExceeded, "more than 6 records")
 
 		produceAndCommit(t, fake, "last", 0, 0, 9)
+		failure := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: "orders", Err: kerr.UnknownServerError, Count: -1})
+		check("group describe last --max-age 1h", exit.Partial, "could not be read; see the warnings")
+		failure.Remove()
+		produceAndCommit(t, fake, "mirrored", 0, 0, 100)
+		check("group describe mirrored --max-age 1h", exit.Partial, "1h0m0s: a committed offset is past the log end")
 		fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: "orders", Err: kerr.TopicAuthorizationFailed, Count: -1})
 		check("group describe stopped --max-age 1h", exit.OK, "")
 		check("group describe last --max-age 1h", exit.Partial, "needs READ on their topics")

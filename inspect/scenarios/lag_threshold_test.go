@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/inspect/watch"
 )
 
 func TestExceeds(t *testing.T) {
@@ -17,7 +18,7 @@ func TestExceeds(t *testing.T) {
 		want *bool
 	}{
 		"no lag is known":                       {nil, nil},
-		"nothing consumed":                      {&inspect.GroupLag{}, no},
+		"no partition is known":                 {&inspect.GroupLag{}, nil},
 		"at the limit":                          {&inspect.GroupLag{Records: 10, Partitions: []inspect.PartitionLag{lagging(4), lagging(6)}}, no},
 		"over the limit":                        {&inspect.GroupLag{Records: 11, Partitions: []inspect.PartitionLag{lagging(11)}}, yes},
 		"a part is unknown":                     {&inspect.GroupLag{Records: 3, Partitions: []inspect.PartitionLag{lagging(3), {}}}, nil},
@@ -31,5 +32,12 @@ func TestExceeds(t *testing.T) {
 		if (got == nil) != (test.want == nil) || got != nil && *got != *test.want {
 			t.Errorf("%s: %v, want %v", name, got, test.want)
 		}
+	}
+}
+
+func TestOlderIsUnknownWithoutPartitions(t *testing.T) {
+	lag := inspect.GroupLag{Age: new(watch.Millis)}
+	if got := lag.Older(0); got != nil {
+		t.Errorf("got %t, want nil", *got)
 	}
 }

@@ -21,7 +21,10 @@ func TestPartialGroupLag(t *testing.T) {
 		}
 		return groupLag(g)
 	}
-	for want, got := range map[string]string{"7": of(new(int64(7))), "7+": of(new(int64(7)), nil), "0+": of(new(int64), nil), "-": of(nil, nil), "0": of()} {
+	if got := of(); got != "-" {
+		t.Errorf("got %s for a group without partitions, want -", got)
+	}
+	for want, got := range map[string]string{"7": of(new(int64(7))), "7+": of(new(int64(7)), nil), "0+": of(new(int64), nil), "-": of(nil, nil), "0": of(new(int64))} {
 		if got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
