@@ -438,6 +438,20 @@ tests:
           - {labels: '{alertname="GroupsNotSeen",instance="denied"}', value: 1}
           - {labels: '{alertname="GroupsNotSeen",instance="full"}', value: 1}
 
+  - name: a commit is past the log's end, and another partition has no commit
+    interval: 1m
+    input_series:
+      - series: groupkit_look_timestamp_seconds{job="pods",instance="a"}
+        values: 0+60x30
+      - series: groupkit_group_look_failed{job="pods",instance="mirrored",group="orders",reason="COMMITTED_BEYOND_END"}
+        values: 1x30
+      - series: groupkit_group_unknown_partitions{job="pods",instance="a",group="orders",reason="uncommitted"}
+        values: 1x30
+    promql_expr_test:
+      - expr: count by (alertname, instance) (count_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="GroupsNotSeen",instance="mirrored"}', value: 1}]
+
   - name: the exporter is gone
     interval: 1m
     input_series:

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -55,6 +56,46 @@ func TestResetRefusesMistakes(t *testing.T) {
 		if now := offsetsOf(t, client); !slices.Equal(now, before) {
 			t.Errorf("got offsets %v, want %v", now, before)
 		}
+	})
+}
+
+func TestResetToATimeBeforeTheLogWarns(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		client := kafkatest.NewCluster(t, kfake.SeedTopics(3, "orders")).NewClient(t, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		ago := func(days int) time.Time { return time.Now().AddDate(0, 0, -days) }
+		for partition, days := range [][]int{{10, 5, 3}, {2}, {}} {
+			for _, age := range days {
+				if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Partition: int32(partition), Timestamp: ago(age)}).FirstErr(); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		check := func(days int, want ...string) {
+			t.Helper()
+			plan, err := act.New(client).PlanReset(t.Context(), "workers", act.ToTime(ago(days)), inOrders(predict.AllPartitions))
+			var got []string
+			for _, w := range plan.Warnings {
+				if w.Code == act.CodeOutOfRange {
+					got = append(got, w.Target)
+				}
+			}
+			if err != nil || len(plan.Errors) > 0 || !slices.Equal(got, want) {
+				t.Errorf("%d days ago: got %v, %v and the warnings %v, want them for %v", days, err, plan.Errors, plan.Warnings, want)
+			}
+		}
+		check(9) // partition 1 is newer, but has lost nothing
+		check(10)
+		check(400, "orders-0", "orders-1")
+		if _, err := kadm.NewClient(client).DeleteRecords(t.Context(), kadm.Offsets{"orders": {0: {Topic: "orders", At: 1}}}); err != nil {
+			t.Fatal(err)
+		}
+		check(9, "orders-0", "orders-1")
+		check(4)
+		check(0)
+		if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Partition: 2, Timestamp: ago(20)}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+		check(9, "orders-0")
 	})
 }
 

@@ -1,35 +1,30 @@
 package metrics
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/problem"
 )
 
-// partAge is the part under which groupkit_look_problems counts the topics where READ or
-// DESCRIBE_CONFIGS is denied.
+// partAge is the part under which groupkit_look_problems counts the causes of unread ages, and the topics where
+// READ or DESCRIBE_CONFIGS is denied.
 const partAge = "age"
 
 // applyDenials updates the topics whose age or retention is denied, and returns the new ones. Polls
 // read them only for partitions with lag, so a topic stays denied until a poll reads one of its
 // records without a denial, or no exported group consumes it. The caller holds e.mu.
-func (e *Exporter) applyDenials(answer inspect.Answer[[]inspect.Group]) (fresh []string) {
+func (e *Exporter) applyDenials(denials []inspect.Problem, groups map[string]*inspect.Group) (fresh []string) {
 	denied := map[string]bool{}
-	for _, p := range answer.Warnings {
-		if errors.Is(p.Cause, kerr.TopicAuthorizationFailed) {
-			denied[p.Target] = true
-		}
+	for _, p := range denials {
+		denied[p.Target] = true
 	}
 	if len(denied)+len(e.denied) == 0 {
 		return nil
 	}
-	read := readTopics(answer.Data)
+	read := readTopics(groups)
 	for topic := range e.denied {
 		if !read[topic] {
 			denied[topic] = true
@@ -47,12 +42,9 @@ func (e *Exporter) applyDenials(answer inspect.Answer[[]inspect.Group]) (fresh [
 }
 
 // readTopics returns the topics in which a poll read a record.
-func readTopics(groups []inspect.Group) map[string]bool {
+func readTopics(groups map[string]*inspect.Group) map[string]bool {
 	topics := map[string]bool{}
 	for _, g := range groups {
-		if g.Lag == nil {
-			continue
-		}
 		for _, row := range g.Lag.Partitions {
 			if row.Next != nil {
 				topics[row.Topic] = true

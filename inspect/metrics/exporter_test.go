@@ -84,6 +84,16 @@ func await(t *testing.T, exporter *metrics.Exporter, series string, want float64
 	return nil
 }
 
+// absent checks that a scrape has none of the series.
+func absent(t *testing.T, exporter *metrics.Exporter, all map[string]float64, series ...string) {
+	t.Helper()
+	for _, one := range series {
+		if value, has := all[one]; has {
+			t.Errorf("got %s = %v, want no series for an unknown value:\n%s", one, value, exporter.Text())
+		}
+	}
+}
+
 // join starts a consumer that never commits.
 func join(t *testing.T, fake *kafkatest.Cluster, group string, options ...kgo.Opt) (stop func()) {
 	t.Helper()
@@ -151,7 +161,8 @@ func TestAGroupWhoseLastMemberDiedKeepsItsGrowingLag(t *testing.T) {
 				t.Errorf("%s is %v, want %v", series, got, want)
 			}
 		}
-		if age := all[`groupkit_group_age_seconds{group="billing"}`]; age <= 0 || age > 600 {
+		time.Sleep(10 * time.Second) // the ages follow the lag
+		if age := scrape(t, exporter)[`groupkit_group_age_seconds{group="billing"}`]; age <= 0 || age > 600 {
 			t.Errorf("got age %vs, want a value in (0, 600]", age)
 		}
 		time.Sleep(time.Minute) // only changes after the first log read produce events
@@ -207,14 +218,6 @@ func TestUnknownValuesAreNotZero(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	absent := func(t *testing.T, exporter *metrics.Exporter, all map[string]float64, series ...string) {
-		t.Helper()
-		for _, one := range series {
-			if value, has := all[one]; has {
-				t.Errorf("got %s = %v, want no series for an unknown value:\n%s", one, value, exporter.Text())
-			}
-		}
-	}
 	t.Run("records may not be read", func(t *testing.T) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
 			fake := newFake(t)
@@ -227,6 +230,7 @@ func TestUnknownValuesAreNotZero(t *testing.T) {
 				return resp, nil, true
 			})
 			exporter := start(t, fake.NewClient(t), metrics.Options{})
+			time.Sleep(time.Minute) // the ages follow the lag
 			all := await(t, exporter, `groupkit_group_lag{group="billing"}`, 3)
 			absent(t, exporter, all, `groupkit_group_age_seconds{group="billing"}`)
 		})
@@ -236,9 +240,21 @@ func TestUnknownValuesAreNotZero(t *testing.T) {
 			fake := newFake(t)
 			commitBoth(t, fake, "billing", 500, 500)
 			exporter := start(t, fake.NewClient(t), metrics.Options{})
-			all := await(t, exporter, `groupkit_group_unknown_partitions{group="billing",reason="uncommitted"}`, 2)
+			all := await(t, exporter, `groupkit_group_unknown_partitions{group="billing",reason="failed"}`, 2)
 			absent(t, exporter, all, `groupkit_group_lag{group="billing"}`, `groupkit_group_age_seconds{group="billing"}`,
 				`groupkit_partition_lag{group="billing",topic="orders",partition="0"}`)
+		})
+	})
+	t.Run("one commit is past the end", func(t *testing.T) {
+		kafkatest.InVirtualTime(t, func(t *testing.T) {
+			const pastEnd, lag = `groupkit_group_look_failed{group="billing",reason="COMMITTED_BEYOND_END"}`, `groupkit_group_lag{group="billing"}`
+			fake := newFake(t)
+			produce(t, fake, 4)
+			commitBoth(t, fake, "billing", 100, 0)
+			exporter := start(t, fake.NewClient(t), metrics.Options{})
+			absent(t, exporter, await(t, exporter, pastEnd, 1), lag)
+			commit(t, fake, "billing", 4)
+			absent(t, exporter, await(t, exporter, lag, 0), pastEnd)
 		})
 	})
 	t.Run("the leader of a partition is down", func(t *testing.T) {

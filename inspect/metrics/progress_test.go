@@ -60,8 +60,10 @@ func TestAgeExcludesTheDurationOfThePoll(t *testing.T) {
 		produce(t, fake, 1)
 		written := time.Now()
 		exporter := start(t, fake.NewClient(t), metrics.Options{Rate: 0.5})
-		age := await(t, exporter, `groupkit_group_lag{group="billing"}`, 1)[`groupkit_group_age_seconds{group="billing"}`]
-		if polled := time.Since(written).Seconds(); age <= 0 || age > polled-5 {
+		await(t, exporter, `groupkit_group_lag{group="billing"}`, 1)
+		polled := time.Since(written).Seconds()
+		time.Sleep(25 * time.Second) // the ages follow the lag
+		if age := scrape(t, exporter)[`groupkit_group_age_seconds{group="billing"}`]; age <= 0 || age > polled-5 {
 			t.Errorf("got age %vs from a poll that ended after %vs, want the age when the commits were read", age, polled)
 		}
 	})

@@ -1,7 +1,10 @@
 package scenarios
 
 import (
+	"errors"
 	"fmt"
+	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -13,6 +16,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/watch"
+	"github.com/groupkit/groupkit/internal/testutil/greynet"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
@@ -168,6 +172,74 @@ func TestAgesTakeFewRequests(t *testing.T) {
 			t.Errorf("got %d fetches for two partitions, want at most two each", fetched.Hits())
 		}
 	})
+}
+
+// abortMegabytes writes about that much to partition 0 of "orders", in a transaction that aborts.
+func abortMegabytes(t *testing.T, fake *kafkatest.Cluster, megabytes int) {
+	t.Helper()
+	client := newClient(t, fake, kgo.TransactionalID("large"), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	err := client.BeginTransaction()
+	for range 2 * megabytes {
+		err = errors.Join(err, client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: make([]byte, 1<<19)}).FirstErr())
+	}
+	if err = errors.Join(err, client.EndTransaction(t.Context(), kgo.TryAbort)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestAgesContinuePastManyAbortedRecords(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newFake(t, kfake.SeedTopics(1, "orders"), kfake.SeedTopics(50, offsetsTopic))
+		abortMegabytes(t, fake, 7)
+		commit(t, fake, "workers", "orders", 0)
+		in := inspect.New(newClient(t, fake))
+		for call, isKnown := range []bool{false, true, true} {
+			answer, err := in.DescribeGroups(testContext(t), inspect.GroupDetails{Lag: true, Age: true}, "workers")
+			if err != nil {
+				t.Fatal(err)
+			}
+			isTruncated := len(answer.Warnings) == 1 && answer.Warnings[0].Code == inspect.CodeLogTruncated
+			if age := answer.Data[0].Lag.Age; (age != nil) != isKnown || isTruncated == isKnown {
+				t.Errorf("call %d: got the age %v and the warnings %v, want an age instead of a warning: %t", call, age, answer.Warnings, isKnown)
+			}
+		}
+	})
+}
+
+func TestAgesOfLargeBatchesShareFetchesWithinTheBudget(t *testing.T) {
+	for name, test := range map[string]struct{ partitions, batchBytes, minKnown, maxKnown, maxFetches int }{
+		"within the budget": {120, 50_000, 120, 120, 6},
+		"over the budget":   {80, 990_000, 64, 73, 30},
+	} {
+		kafkatest.InVirtualTime(t, func(t *testing.T) {
+			fake := newFake(t, kfake.NumBrokers(1), kfake.SeedTopics(int32(test.partitions), "archive"), kfake.SeedTopics(1, "small", offsetsTopic))
+			client := newClient(t, fake, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
+			value := make([]byte, test.batchBytes)
+			for p := range int32(test.partitions) {
+				if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: "archive", Partition: p, Value: value}).FirstErr(); err != nil {
+					t.Fatal(err)
+				}
+			}
+			fill(t, fake, "small", 0, 1)
+			commit(t, fake, "behind", "archive", make([]int64, test.partitions)...)
+			commit(t, fake, "neighbor", "small", 0)
+			link := fake.NewLink(t)
+			var fetches atomic.Int32
+			link.OnRequest(func(_ *greynet.Conn, key kmsg.Key) {
+				if key == kmsg.Fetch {
+					fetches.Add(1)
+				}
+			})
+			answer, err := inspect.New(newClient(t, fake, kgo.Dialer(link.Dial))).DescribeGroups(testContext(t), inspect.GroupDetails{Lag: true, Age: true}, "behind", "neighbor")
+			if err != nil || answer.Data[1].Lag.Age == nil {
+				t.Fatalf("%s: got %v and the warnings %v, want the neighbor's age", name, err, answer.Warnings)
+			}
+			known := len(slices.DeleteFunc(answer.Data[0].Lag.Partitions, func(p inspect.PartitionLag) bool { return p.Age == nil }))
+			if known < test.minKnown || known > test.maxKnown || int(fetches.Load()) > test.maxFetches || (len(answer.Warnings) > 0) != (known < test.partitions) {
+				t.Errorf("%s: got %d ages from %d fetches, and the warnings %v; want %+v, and a warning if any is missing", name, known, fetches.Load(), answer.Warnings, test)
+			}
+		})
+	}
 }
 
 func setConfigs(t *testing.T, fake *kafkatest.Cluster, topic string, configs map[string]string) {

@@ -124,6 +124,17 @@ func TestCaughtUpJudgesAnyClientsCommits(t *testing.T) {
 			b.commit("orders", 12, "")
 			return nil
 		}},
+		"many aborted records": {want: "caught up", prepare: func(b *backlog) func() {
+			abortMegabytes(b.t, b.Cluster, 10)
+			b.commit("orders", 10, "")
+			return nil
+		}},
+		"a record after many aborted ones": {want: "behind", prepare: func(b *backlog) func() {
+			abortMegabytes(b.t, b.Cluster, 10)
+			b.write(b.client, "orders", 0, 1)
+			b.commit("orders", 10, "")
+			return nil
+		}},
 		"a marker without READ": {want: "unknown", prepare: func(b *backlog) func() {
 			b.begin()(kgo.TryCommit)
 			b.commit("orders", 12, "")

@@ -1,0 +1,93 @@
+package metrics_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/inspect/metrics"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+)
+
+func TestAgesDoNotDelayTheLag(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newFake(t)
+		produce(t, fake, 5)
+		commit(t, fake, "billing", 2)
+		fake.ControlKey(kmsg.Fetch.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			fake.KeepControl()
+			return nil, nil, req.(*kmsg.FetchRequest).Topics[0].Topic == "orders" // no response
+		})
+		began := time.Now()
+		exporter := start(t, fake.NewClient(t), metrics.Options{})
+		for poll := range 4 {
+			await(t, exporter, `groupkit_group_lag{group="billing"}`, float64(3+poll))
+			if took, limit := time.Since(began), time.Duration(poll+1)*30*time.Second; took > limit {
+				t.Fatalf("got the lag of poll %d after %v, want it within %v", poll, took, limit)
+			}
+			produce(t, fake, 1)
+		}
+		await(t, exporter, `groupkit_look_problems{part="age",reason="TIMEOUT"}`, 1)
+	})
+}
+
+func TestAgesThatAreUnreadCountAsAProblem(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		const unread, age = `groupkit_look_problems{part="age",reason="UNKNOWN_SERVER_ERROR"}`, `groupkit_group_age_seconds{group="billing"}`
+		fake := newFake(t)
+		produce(t, fake, 5)
+		commit(t, fake, "billing", 2)
+		fault := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: "orders", Err: kerr.UnknownServerError, Count: -1})
+		logger := logInto(t, func(log string) {
+			if strings.Count(log, "cannot read the age") != 1 || strings.Contains(log, "READ") {
+				t.Errorf("got the log %q, want one line with the real cause", log)
+			}
+		})
+		exporter := start(t, fake.NewClient(t), metrics.Options{Logger: logger})
+		absent(t, exporter, await(t, exporter, unread, 1), age)
+		time.Sleep(time.Minute)
+		fault.Remove()
+		time.Sleep(time.Minute)
+		if all := scrape(t, exporter); all[unread] != 0 || all[age] == 0 {
+			t.Errorf("want an age and no problem, got:\n%s", exporter.Text())
+		}
+	})
+}
+
+// A gap would restart the timers of the alerts.
+func TestAgesHaveNoGapWhileAGroupCommits(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newFake(t)
+		produce(t, fake, 30)
+		commit(t, fake, "billing", 0)
+		exporter := start(t, fake.NewClient(t), metrics.Options{})
+		time.Sleep(time.Minute)
+		for offset := range int64(20) {
+			commit(t, fake, "billing", offset)
+			for range 10 {
+				time.Sleep(500 * time.Millisecond)
+				if all := scrape(t, exporter); all[`groupkit_group_age_seconds{group="billing"}`] == 0 || all[`groupkit_group_lost_in_seconds{group="billing"}`] == 0 {
+					t.Fatalf("want an age and a time until loss, got:\n%s", exporter.Text())
+				}
+			}
+		}
+	})
+}
+
+func TestAgesOfExcludedGroupsAreNotRead(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newFake(t)
+		produce(t, fake, 5)
+		commit(t, fake, "billing", 2)
+		fetches := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: "orders", Observe: true, Count: -1})
+		exporter := start(t, fake.NewClient(t), metrics.Options{Exclude: func(string) bool { return true }})
+		time.Sleep(time.Minute)
+		if left := scrape(t, exporter)[`groupkit_left_out{what="excluded"}`]; left != 1 || fetches.Hits() > 0 {
+			t.Errorf("got %v excluded groups and %d fetches, want 1 and none", left, fetches.Hits())
+		}
+	})
+}
