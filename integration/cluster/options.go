@@ -13,6 +13,7 @@ type Option func(*config)
 
 type config struct {
 	nodes          int
+	dedicated      int // controller-only nodes
 	version        string
 	firstPort      int
 	zookeeper      bool
@@ -29,6 +30,12 @@ type config struct {
 // start at 1.
 func WithNodes(n int) Option {
 	return func(c *config) { c.nodes = n }
+}
+
+// WithDedicatedControllers adds n nodes that are only controllers, and makes the others only brokers.
+// Their IDs follow those of the brokers. [Cluster.NodeIDs] omits them, but faults accept them.
+func WithDedicatedControllers(n int) Option {
+	return func(c *config) { c.dedicated = n }
 }
 
 // WithVersion sets the version of Kafka, such as "3.9.2"; the default is
@@ -106,20 +113,33 @@ func newConfig(options []Option) (*config, error) {
 	if c.nodes < 1 || c.nodes > maxNodes {
 		errs = append(errs, fmt.Errorf("WithNodes(%d): want 1 to %d", c.nodes, maxNodes))
 	}
+	if c.dedicated < 0 || c.dedicated > max(0, maxNodes-c.nodes) || (c.dedicated > 0 && c.zookeeper) {
+		errs = append(errs, fmt.Errorf("WithDedicatedControllers(%d): want KRaft, and at most %d nodes in all", c.dedicated, maxNodes))
+	}
 	errs = append(errs, checkListeners(c.listeners)...)
 	if c.version == "" {
 		errs = append(errs, errors.New(`WithVersion(""): want a version such as `+image.DefaultVersion))
 	}
 	for id := range maps.Keys(c.nodeProperties) {
-		if id < 1 || int(id) > c.nodes {
-			errs = append(errs, fmt.Errorf("WithNodeProperty(%d, …): node ids are 1 to %d", id, c.nodes))
+		if id < 1 || int(id) > c.nodes+c.dedicated {
+			errs = append(errs, fmt.Errorf("WithNodeProperty(%d, …): node ids are 1 to %d", id, c.nodes+c.dedicated))
 		}
 	}
 	return c, errors.Join(errs...)
 }
 
+// voters returns the IDs of the controllers.
+func (c *config) voters() []int32 {
+	if c.dedicated > 0 {
+		return c.ids()[c.nodes:]
+	}
+	return c.ids()
+}
+
+func (c *config) isControllerOnly(id int32) bool { return c.dedicated > 0 && int(id) > c.nodes }
+
 func (c *config) ids() []int32 {
-	ids := make([]int32, c.nodes)
+	ids := make([]int32, c.nodes+c.dedicated)
 	for i := range ids {
 		ids[i] = int32(i + 1)
 	}

@@ -30,7 +30,7 @@ func internalAddress(id int32) string {
 // listeners.
 func (c *config) nodeConfig(id int32, advertised string, listeners map[string]string) map[string]string {
 	var voters []string
-	for _, voter := range c.ids() {
+	for _, voter := range c.voters() {
 		voters = append(voters, fmt.Sprintf("%d@%s:%d", voter, nodeName(voter), controllerPort))
 	}
 	replicas := strconv.Itoa(min(3, c.nodes))
@@ -78,9 +78,12 @@ func (c *config) nodeConfig(id int32, advertised string, listeners map[string]st
 	case c.zookeeper:
 		zooKeeperConfig(id, properties)
 	case c.dynamicQuorum:
-		dynamicQuorumConfig(id, c.ids(), properties)
+		dynamicQuorumConfig(id, c.voters(), properties)
 	}
 	c.addListeners(properties, listeners)
+	if c.dedicated > 0 {
+		c.separateRoles(id, properties)
+	}
 	for _, overlay := range []map[string]string{c.properties, c.nodeProperties[id]} {
 		maps.Copy(properties, overlay)
 	}

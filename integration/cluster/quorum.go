@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -23,13 +24,29 @@ func dynamicQuorumConfig(id int32, ids []int32, properties map[string]string) {
 	properties["advertised.listeners"] += ",CONTROLLER://" + controllerAddress(id)
 }
 
-// formatArguments returns the extra arguments of kafka-storage.sh.
-func (c *config) formatArguments(clusterID string) string {
-	if !c.dynamicQuorum {
+// separateRoles turns a combined node into a broker or a dedicated controller.
+func (c *config) separateRoles(id int32, properties map[string]string) {
+	isController := c.isControllerOnly(id)
+	properties["process.roles"] = "broker"
+	if isController {
+		properties["process.roles"] = "controller"
+		delete(properties, "broker.rack")
+	}
+	for _, key := range []string{"listeners", "advertised.listeners"} {
+		listeners := slices.DeleteFunc(strings.Split(properties[key], ","), func(listener string) bool {
+			return strings.HasPrefix(listener, "CONTROLLER:") != isController
+		})
+		properties[key] = strings.Join(listeners, ",")
+	}
+}
+
+// formatArguments returns a node's extra arguments of kafka-storage.sh.
+func (c *config) formatArguments(clusterID string, node int32) string {
+	if !c.dynamicQuorum || !slices.Contains(c.voters(), node) {
 		return ""
 	}
 	var voters []string
-	for _, id := range c.ids() {
+	for _, id := range c.voters() {
 		voters = append(voters, fmt.Sprintf("%d@%s:%s", id, controllerAddress(id), directoryID(clusterID, id)))
 	}
 	return "--initial-controllers " + strings.Join(voters, ",")
