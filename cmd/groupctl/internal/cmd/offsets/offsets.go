@@ -1,4 +1,4 @@
-// Package offsets implements 'groupctl offsets': a group's history in __consumer_offsets.
+// Package offsets implements 'groupctl offsets': a group's history in __consumer_offsets, and the load on that topic.
 package offsets
 
 import (
@@ -12,5 +12,6 @@ import (
 func NewCommand(s *session.Session) *cobra.Command {
 	return cmdline.NewParent("offsets", "Read the __consumer_offsets log",
 		newDumpCommand(s),
+		newLoadCommand(s),
 	)
 }
