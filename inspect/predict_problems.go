@@ -21,21 +21,7 @@ func electionErrors(f *electionFacts, omitted electionOmissions) []Problem {
 		}
 		all = append(all, p)
 	}
-	for _, id := range wire.SortedKeys(f.followers) {
-		target := fmt.Sprintf("node %d", id)
-		switch state := f.followers[id]; {
-		case state == followerUnconfirmed && !isBrokerDown(f.brokers, id):
-			all = append(all, Problem{
-				Code: CodeTimeout, Target: target,
-				Message: fmt.Sprintf("cannot confirm in time that %s is up and has the latest metadata; predictions assume so", target),
-			})
-		case state == followerDown && slices.Contains(rpc.NodesOf(f.live), id):
-			all = append(all, Problem{
-				Code: CodeUnconfirmed, Target: target,
-				Message: fmt.Sprintf("%s is listed as a live broker, but does not fetch the metadata log; predictions assume that its broker is up; try again once it has recovered or been fenced", target),
-			})
-		}
-	}
+	all = append(all, followerErrors(f)...)
 	for _, p := range f.groups.Problems {
 		if p.Code == CodeUnreachable || p.Code == CodeTimeout {
 			p.Message += "; predictions assume that it is up, as the controller still does"
@@ -51,6 +37,40 @@ func electionErrors(f *electionFacts, omitted electionOmissions) []Problem {
 	}
 	if len(omitted.groups) > 0 && !f.offsets.OtherHash {
 		all = append(all, unplacedProblem(omitted.groups, f.offsets))
+	}
+	return all
+}
+
+// followerErrors names the nodes that count as up without evidence. A slow cluster can leave all brokers
+// unconfirmed, so they share one error.
+func followerErrors(f *electionFacts) []Problem {
+	var all []Problem
+	var brokers []string
+	live := rpc.NodesOf(f.live)
+	for _, id := range wire.SortedKeys(f.followers) {
+		target := fmt.Sprintf("node %d", id)
+		isVoter := slices.ContainsFunc(f.quorum.CurrentVoters, func(v rpc.QuorumReplica) bool { return v.ReplicaID == id })
+		switch state := f.followers[id]; {
+		case state == followerDown && slices.Contains(live, id):
+			all = append(all, Problem{
+				Code: CodeUnconfirmed, Target: target,
+				Message: target + " is listed as a live broker, but does not fetch the metadata log; predictions assume that its broker is up; try again once it has recovered or been fenced",
+			})
+		case state != followerUnconfirmed, isBrokerDown(f.brokers, id):
+		case isVoter:
+			all = append(all, Problem{
+				Code: CodeTimeout, Target: target,
+				Message: fmt.Sprintf("cannot confirm in time that the quorum's voter %d is up and has caught up; predictions assume so", id),
+			})
+		default:
+			brokers = append(brokers, fmt.Sprint(id))
+		}
+	}
+	if len(brokers) > 0 {
+		all = append(all, Problem{
+			Code: CodeTimeout, Target: problem.Cluster,
+			Message: fmt.Sprintf("cannot confirm in time that the brokers %s are up and have the latest metadata; predictions assume so", problem.FewOf(brokers)),
+		})
 	}
 	return all
 }
