@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strconv"
@@ -75,7 +74,7 @@ var planFaults = map[string]planFault{
 		onNodes(t, l.c.Kill, node)
 		go l.c.Restart(t.Context(), node) //nolint:errcheck // its wait fails once a plan stops another node
 		harness.Eventually(t, "the node runs", func() (bool, string) {
-			_, err := l.c.Exec(t.Context(), node, "true")
+			_, err := l.c.Exec(t.Context(), node, "sh", "-c", ":")
 			return err == nil, fmt.Sprint(err)
 		})
 		return func(context.Context) error { return nil }
@@ -191,20 +190,32 @@ type plan struct {
 	takeDown func(context.Context, int32) error
 }
 
-// safePlan draws plans until one is SAFE.
-func (l *planLab) safePlan(t *testing.T, isRolling bool) (p plan) {
+// safePlan draws plans until one is SAFE. It asks about several at once, so that the first verdicts closely follow the fault.
+func (l *planLab) safePlan(t *testing.T, isRolling bool) (safe plan) {
 	t.Helper()
 	harness.Eventually(t, "a plan is safe", func() (bool, string) {
-		p = l.randomPlan(isRolling)
-		out, err := l.ctl.Try(t, append([]string{"--timeout", "8s", "impact"}, p.args...)...)
-		verdict, _, _ := strings.Cut(out, "\n")
-		t.Logf("node %d is down; %s: %s", l.down, strings.Join(p.args, " "), verdict)
-		if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() != 4 {
-			t.Log(regexp.MustCompile(`(?m)^.*error: .*$`).FindAllString(out, -1))
+		plans := make([]plan, 8)
+		outputs := make([]string, len(plans))
+		var asking sync.WaitGroup
+		for i := range plans {
+			plans[i] = l.randomPlan(isRolling)
+			asking.Go(func() {
+				outputs[i], _ = l.ctl.Try(t, append([]string{"--timeout", "8s", "impact"}, plans[i].args...)...) // the verdict says it too
+			})
 		}
-		return err == nil, out
+		asking.Wait()
+		for i, out := range outputs {
+			verdict, _, _ := strings.Cut(out, ":")
+			errs := regexp.MustCompile(`error: .*`).FindAllString(out, -1)
+			t.Logf("node %d is down; %s: %s %q", l.down, strings.Join(plans[i].args, " "), verdict, errs)
+			if verdict == "SAFE" {
+				safe = plans[i]
+				return true, ""
+			}
+		}
+		return false, outputs[0]
 	})
-	return p
+	return safe
 }
 
 // randomPlan takes down two nodes, a rack, or one of each. It leaves out the node that is down.
@@ -294,8 +305,8 @@ func (l *planLab) awaitInSync(t *testing.T) {
 // replaceDisk restarts a voter on an empty directory. The repair runs the commands that groupctl names.
 func (l *planLab) replaceDisk(t *testing.T, node int32) (repair func(context.Context) error) {
 	t.Helper()
-	id := fmt.Sprintf("A%020xA", l.random.Uint64())
-	format := fmt.Sprintf("mkdir /tmp/%[1]s && sed 's/^directory.id=.*/directory.id=%[1]s/' /tmp/kafka-data/meta.properties > /tmp/%[1]s/meta.properties", id)
+	id := fmt.Sprintf("A%020xA", l.random.Uint64()) // 16 bytes in Base64
+	format := fmt.Sprintf(`mkdir /tmp/%[1]s && printf 'version=1\ncluster.id=%%s\nnode.id=%[2]d\ndirectory.id=%[1]s\n' "$GROUPKIT_CLUSTER_ID" > /tmp/%[1]s/meta.properties`, id, node)
 	if _, err := l.c.Exec(t.Context(), node, "sh", "-c", format); err != nil {
 		t.Fatal(err)
 	}
@@ -308,6 +319,10 @@ func (l *planLab) replaceDisk(t *testing.T, node int32) (repair func(context.Con
 		out, _ := l.ctl.Try(t, "cluster", "controller") // an error lacks the command too
 		remove = regexp.MustCompile(`remove-controller [^']+`).FindString(out)
 		return remove != "", out
+	})
+	harness.Eventually(t, "a restart does not bring the voter back", func() (bool, string) {
+		out, err := l.ctl.Try(t, "impact", "--brokers-down", fmt.Sprint(node), "--brokers-back", fmt.Sprint(node), "--clean")
+		return err == nil && strings.Contains(out, fmt.Sprintf("%d of %d up", len(l.voters)-1, len(l.voters))), out
 	})
 	t.Logf("node %d has a new disk", node)
 	return func(ctx context.Context) error {
