@@ -20,13 +20,14 @@
 //   - [Inspector.WaitCaughtUp] waits until a group has committed the records that its topics hold now.
 //   - [Inspector.Explain] diagnoses why a group keeps rebalancing or makes no progress.
 //   - [Inspector.Watch] streams elections and rebalances as they happen.
-//   - [Inspector.Predict] predicts the leaders after a broker fails.
+//   - [Inspector.Predict] says whether a broker may fail or restart, and predicts the new leaders.
+//   - [Inspector.OffsetsLoad] shows which groups load the coordinators.
 //
 // # Partial results
 //
 // Methods return an [Answer] and an error. The error is non-nil only if there is no result at all:
-// no broker responded, the context was done before the first response, or an argument is not a
-// valid name. In that case the error is a [Problem], and also appears first in [Answer.Errors].
+// no broker responded, the context was done before the first response, or an argument is
+// invalid. In that case the error is a [Problem], and also appears first in [Answer.Errors].
 // The exception is [Inspector.WaitCaughtUp], which returns an error unless the group has caught up.
 //
 // Otherwise the Answer holds whatever could be read. [Answer.Errors] lists the requested data that

@@ -70,7 +70,9 @@ func TestVerdictOfPartitions(t *testing.T) {
 
 func TestVerdictOfTheQuorum(t *testing.T) {
 	withThird := func(third Voter) []Voter { return []Voter{{ID: 1}, {ID: 2}, third} }
-	down, replaced, unconfirmed := Voter{ID: 3, Down: true}, Voter{ID: 3, Down: true, Replaced: true}, Voter{ID: 3, Unconfirmed: true}
+	down := Voter{ID: 3, Down: true}
+	replaced := Voter{ID: 3, Down: true, Replaced: true}
+	unconfirmed := Voter{ID: 3, Unconfirmed: true}
 	for name, test := range map[string]struct {
 		voters []Voter
 		steps  []Step
