@@ -486,7 +486,7 @@ tests:
         exp_alerts: &production
           - exp_labels: {severity: ticket, job: pods, instance: production}
             exp_annotations:
-              summary: The exporter is down or cannot poll consumer groups, so their other alerts are unreliable.
+              summary: The exporter is down or cannot determine the lag or age of consumer groups, so their other alerts are unreliable.
               runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#groupsnotseen
       - {eval_time: 80m, alertname: GroupsNotSeen, exp_alerts: *production}
       - {eval_time: 82m, alertname: GroupsNotSeen, exp_alerts: []}

@@ -2,6 +2,7 @@ package oldest
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -69,7 +70,7 @@ func byTime(ctx context.Context, s Search, waiting map[rpc.PartitionID][]int64) 
 					if result, ok := results[p]; ok {
 						samples[p] = append(samples[p], sample{requested, result.Offset, result.Timestamp})
 					} else {
-						partitions = without(partitions, p)
+						partitions = slices.DeleteFunc(partitions, func(other rpc.PartitionID) bool { return other == p })
 					}
 				}
 			}
@@ -100,14 +101,4 @@ func narrow(samples []sample, at int64) (written, next int64) {
 		return before, -1
 	}
 	return 0, before + (after-before)/2
-}
-
-func without(partitions []rpc.PartitionID, gone rpc.PartitionID) []rpc.PartitionID {
-	var left []rpc.PartitionID
-	for _, p := range partitions {
-		if p != gone {
-			left = append(left, p)
-		}
-	}
-	return left
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -73,6 +74,18 @@ func TestFirstRecordsOfRandomLogs(t *testing.T) {
 	}
 }
 
+// withOneRecordEach writes a record to each partition of "t", and returns their ranges.
+func withOneRecordEach(t *testing.T, fake *kafkatest.Cluster, partitions int32) (_ *Cluster, wanted []RecordsFrom) {
+	client := fake.NewClient(t, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	for p := range partitions {
+		if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Partition: p}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+		wanted = append(wanted, RecordsFrom{PartitionID: kgox.TP("t", p), End: 1})
+	}
+	return New(client), wanted
+}
+
 // Empty responses come from tiered storage that is slow, and from a quota.
 func TestFirstRecordsAfterEmptyResponses(t *testing.T) {
 	for name, test := range map[string]struct {
@@ -85,14 +98,7 @@ func TestFirstRecordsAfterEmptyResponses(t *testing.T) {
 	} {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
 			fake := kafkatest.NewCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(20, "t"))
-			client := fake.NewClient(t, kgo.RecordPartitioner(kgo.ManualPartitioner()))
-			var wanted []RecordsFrom
-			for p := range int32(20) {
-				if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Partition: p}).FirstErr(); err != nil {
-					t.Fatal(err)
-				}
-				wanted = append(wanted, RecordsFrom{PartitionID: kgox.TP("t", p), End: 1})
-			}
+			cluster, wanted := withOneRecordEach(t, fake, 20)
 			var fetches atomic.Int32
 			fake.ControlKey(kmsg.Fetch.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
 				fake.KeepControl()
@@ -100,7 +106,6 @@ func TestFirstRecordsAfterEmptyResponses(t *testing.T) {
 				resp.ThrottleMillis = test.throttleMillis
 				return resp, nil, fetches.Add(1) <= test.empty
 			})
-			cluster := New(client)
 			cluster.FirstRecords(t.Context(), cluster.Leaders(t.Context(), []string{"t"}, nil).ByName, wanted, func(read RecordsFrom) {
 				if !errors.Is(read.Err, test.want) || (read.Record == nil) == (test.want == nil) {
 					t.Errorf("%s: got %+v, want the error %v or else a record", name, read, test.want)
@@ -108,6 +113,42 @@ func TestFirstRecordsAfterEmptyResponses(t *testing.T) {
 			})
 			if got := fetches.Load(); got != test.fetches {
 				t.Errorf("%s: got %d fetches, want %d", name, got, test.fetches)
+			}
+		})
+	}
+}
+
+// A broker rejects the reads from tiered storage that its queue cannot hold, and all of them if the remote tier is down.
+func TestFirstRecordsAfterRejectedReads(t *testing.T) {
+	const partitions = 120
+	for queue, want := range map[int]error{100: nil, 0: kerr.UnknownServerError} {
+		kafkatest.InVirtualTime(t, func(t *testing.T) {
+			fake := kafkatest.NewCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(partitions, "t"))
+			cluster, wanted := withOneRecordEach(t, fake, partitions)
+			var rejected atomic.Int32
+			fake.ControlKey(kmsg.Fetch.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+				fake.KeepControl()
+				requested := req.(*kmsg.FetchRequest).Topics[0].Partitions
+				topic := kmsg.FetchResponseTopic{Topic: "t"}
+				for _, p := range requested[min(queue, len(requested)):] {
+					topic.Partitions = append(topic.Partitions, kmsg.FetchResponseTopicPartition{Partition: p.Partition, ErrorCode: kerr.UnknownServerError.Code})
+					rejected.Add(1)
+				}
+				resp := req.ResponseKind().(*kmsg.FetchResponse)
+				resp.Topics = append(resp.Topics, topic)
+				return resp, nil, len(topic.Partitions) > 0
+			})
+			cluster.FirstRecords(t.Context(), cluster.Leaders(t.Context(), []string{"t"}, nil).ByName, wanted, func(read RecordsFrom) {
+				if !errors.Is(read.Err, want) || (read.Record == nil) == (want == nil) {
+					t.Errorf("a queue of %d: got %+v, want the error %v or else a record", queue, read, want)
+				}
+			})
+			limit := partitions - queue
+			if queue == 0 {
+				limit *= maxMisses
+			}
+			if got := int(rejected.Load()); got != limit {
+				t.Errorf("a queue of %d: got %d rejected reads, want %d", queue, got, limit)
 			}
 		})
 	}
