@@ -52,6 +52,8 @@ func TestSinkGetsTheTopicIDOfEachRecord(t *testing.T) {
 						wantID(member.TopicID(cmp.Or(r.Context, ctx)), r.Topic)
 						if len(c.topics) == 1 {
 							wantID(member.TopicID(ctx), r.Topic)
+						} else if id := member.TopicID(ctx); id != [16]byte{} { // also if only one topic is in this write
+							t.Errorf("got the ID %x from the write's context, want none", id)
 						}
 						if string(r.Value) == "bad" {
 							err = member.Permanent(errBad)

@@ -167,7 +167,7 @@ func (d *Driver) start(handler Handler, binding Binding) error {
 	}
 	var offset int64
 	err = d.instance.run(ctx, binding.Cancel, func(ctx context.Context) error {
-		ctx = ContextWithTopicID(ctx, claim.TopicID)
+		ctx = callstate.WithTopicID(ctx, claim.TopicID)
 		ctx = context.WithValue(ctx, callstate.GuessedKey{}, claim.Guessed)
 		return safecall.Run("Start", d.run.cfg.Panicked, func() (err error) {
 			offset, err = handler.Start(ctx, claim.Member, claim.Token)

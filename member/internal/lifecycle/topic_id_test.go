@@ -12,6 +12,7 @@ import (
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/channel"
 )
 
@@ -22,7 +23,7 @@ type idHandler struct {
 }
 
 func (h idHandler) Start(ctx context.Context, _ string, _ int64) (int64, error) {
-	*h.calls = append(*h.calls, fmt.Sprint("start ", TopicID(ctx)[0]))
+	*h.calls = append(*h.calls, fmt.Sprint("start ", callstate.TopicID(ctx)[0]))
 	return 0, nil
 }
 
@@ -45,7 +46,7 @@ func TestTopicIDIsTheSameInOpenAndStart(t *testing.T) {
 		var calls []string
 		failures := c.failures
 		h := &topicHandler{open: func(ctx context.Context, _ kgox.TopicPartition) (Handler, error) {
-			calls = append(calls, fmt.Sprint("open ", TopicID(ctx)[0]))
+			calls = append(calls, fmt.Sprint("open ", callstate.TopicID(ctx)[0]))
 			if len(calls) > 1 && failures > 0 {
 				failures--
 				return nil, errors.ErrUnsupported
@@ -54,7 +55,7 @@ func TestTopicIDIsTheSameInOpenAndStart(t *testing.T) {
 		}}
 		err := h.openFor(t.Context(), [16]byte{1})
 		for range c.failures + 1 {
-			_, err = h.Start(context.WithValue(t.Context(), topicIDKey{}, [16]byte{c.assigned}), "", 1)
+			_, err = h.Start(callstate.WithTopicID(t.Context(), [16]byte{c.assigned}), "", 1)
 		}
 		if err != nil || !slices.Equal(calls, c.want) {
 			t.Errorf("%s: got %q and %v, want %q", name, calls, err, c.want)
@@ -80,7 +81,7 @@ func TestTopicIDReplacementDoesNotOutliveItsContext(t *testing.T) {
 	}}
 	err := h.openFor(t.Context(), [16]byte{1})
 	for range 2 {
-		ctx, cancel := context.WithCancel(context.WithValue(t.Context(), topicIDKey{}, [16]byte{2}))
+		ctx, cancel := context.WithCancel(callstate.WithTopicID(t.Context(), [16]byte{2}))
 		_, err = h.Start(ctx, "", 1)
 		cancel()
 	}
@@ -95,7 +96,7 @@ func TestTopicIDIsRequestedIfKgoLacksIt(t *testing.T) {
 		ch := channel.For(cluster.NewClient(t), kgox.Settings{})
 		var got [16]byte
 		open := WithTopicID(ch, func(ctx context.Context, _ kgox.TopicPartition) (Handler, error) {
-			got = TopicID(ctx)
+			got = callstate.TopicID(ctx)
 			return idHandler{}, nil
 		})
 		if _, err := open(t.Context(), kgox.TP("t", 0)); err != nil || got != cluster.TopicInfo("t").TopicID {
