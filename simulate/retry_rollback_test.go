@@ -31,7 +31,7 @@ func TestRetriesSurviveARollbackWithCrashes(t *testing.T) {
 		})
 		doomed := c.Host("doomed").Join(on, slowly)
 		shut(t, broken)
-		time.Sleep(20 * time.Second) // it adopts the retry topic, in which no record is due yet
+		time.Sleep(20 * time.Second)
 		c.Host("stays").Join(on, slowly)
 		time.Sleep(10 * time.Second)
 		if err := doomed.Client().CommitUncommittedOffsets(context.Background()); err != nil {

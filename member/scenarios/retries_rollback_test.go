@@ -67,7 +67,7 @@ func TestRetriesAreHandledAfterARollback(t *testing.T) {
 				if got := handled.Load(); got != 0 {
 					t.Errorf("got %d retries before they were due, want none", got)
 				}
-				time.Sleep(time.Minute)
+				time.Sleep(2 * time.Minute)
 				if got := handled.Load(); got != 20 {
 					t.Errorf("got %d retries, want 20", got)
 				}
@@ -104,7 +104,7 @@ func TestRetriesAreReportedByAMemberThatCannotHandleThem(t *testing.T) {
 				kafka.CreateTopic("in", 1)
 				leaveRetries(t, kafka, "in")
 				m := start(kafka)
-				time.Sleep(150 * time.Second)
+				time.Sleep(200 * time.Second)
 				if h := m.Health(); !h.Ready() || h.Owned != 1 || !strings.Contains(fmt.Sprint(h.Err), retryTopic) {
 					t.Errorf("got the health %v, want it ready with one partition and an error that names %s", h, retryTopic)
 				}
@@ -130,25 +130,52 @@ func (c *offsetFetchCount) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int,
 	}
 }
 
-func TestRetriesAreSearchedAtMostTwiceAMinuteByAnIdleGroup(t *testing.T) {
+func TestRetriesAreSearchedOnceAMinuteByAnIdleGroup(t *testing.T) {
+	const members, minutes = 5, 5
+	var topics []string
+	for i := range members {
+		topics = append(topics, fmt.Sprint("topic-", i))
+	}
+	for name, subscription := range map[string]func(int) []string{
+		"equal subscriptions": func(int) []string { return topics },
+		"one topic each":      func(i int) []string { return topics[i : i+1] },
+	} {
+		t.Run(name, func(t *testing.T) {
+			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+				for _, topic := range topics {
+					kafka.CreateTopic(topic, 1)
+				}
+				var searches offsetFetchCount
+				for i := range members {
+					cfg := quietConfig(subscription(i)...)
+					cfg.Client = []kgo.Opt{kgo.WithHooks(&searches), kgo.HeartbeatInterval(3 * time.Second), kgo.FetchMaxWait(5 * time.Second)}
+					kafka.Start(cfg, ignore)
+				}
+				time.Sleep(minutes*time.Minute + 30*time.Second) // early searches may not have seen all commits
+				searches.Store(0)
+				time.Sleep(minutes * time.Minute)
+				if got := searches.Load(); got != minutes {
+					t.Errorf("got %d OffsetFetch requests in %d minutes, want one a minute", got, minutes)
+				}
+			})
+		})
+	}
+}
+
+// A member without RetryDelays could not move a record to the next retry topic.
+func TestRetriesStayWithTheMemberThatHasTheirDelays(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
-		const members, minutes = 6, 6
-		var topics []string
-		for i := range members {
-			topics = append(topics, fmt.Sprint("topic-", i))
-			kafka.CreateTopic(topics[i], 1)
-		}
-		var searches offsetFetchCount
-		cfg := quietConfig(topics...)
-		cfg.Client = []kgo.Opt{kgo.WithHooks(&searches), kgo.HeartbeatInterval(3 * time.Second), kgo.FetchMaxWait(5 * time.Second)}
-		for range members {
-			kafka.Start(cfg, ignore)
-		}
-		time.Sleep(30 * time.Second)
-		searches.Store(0)
-		time.Sleep(minutes * time.Minute)
-		if got := searches.Load(); got < minutes || got > 2*minutes {
-			t.Errorf("got %d OffsetFetch requests in %d minutes, want one or two a minute", got, minutes)
+		kafka.CreateTopic("in", 2)
+		cfg := quietConfig("in")
+		cfg.RetryDelays = []time.Duration{90 * time.Second, time.Hour}
+		kafka.Start(cfg, func(context.Context, []*kgo.Record) error { return errBad })
+		time.Sleep(10 * time.Second)
+		kafka.Produce("in", make([]string, 20)...)
+		time.Sleep(10 * time.Second)
+		former := kafka.Start(quietConfig("in"), ignore) // it gets both partitions of the source, to even out the counts
+		time.Sleep(4 * time.Minute)
+		if got := former.Client().GetConsumeTopics(); len(got) != 1 || len(kafka.Records("in-g-retry-3600000")) != 20 {
+			t.Errorf("the former release consumes %v, and %d records are in the last retry topic; want only in, and 20", got, len(kafka.Records("in-g-retry-3600000")))
 		}
 	})
 }

@@ -58,9 +58,9 @@ func retriesSurviveARollback(t *testing.T, c *cluster.Cluster, protocol member.G
 	const records = 100
 	topic, group := harness.NewTopic(t, c, 2), harness.UniqueName(t, "group")
 	admin := kadm.NewClient(harness.NewClient(t, c))
-	t.Cleanup(func() { _, _ = admin.DeleteTopics(context.Background(), topic+"-later-5000") })
+	t.Cleanup(func() { _, _ = admin.DeleteTopics(context.Background(), topic+"-later-1000") })
 	broken := harness.StartHandler(t, c, group, topic, "broken", func(cfg *member.Config) {
-		cfg.GroupProtocol, cfg.RetryDelays, cfg.RetrySuffix = protocol, []time.Duration{5 * time.Second}, "-later"
+		cfg.GroupProtocol, cfg.RetryDelays, cfg.RetrySuffix = protocol, []time.Duration{time.Second}, "-later"
 		cfg.OnFailure = func(context.Context, member.Failure) member.Decision { return member.Retry }
 	}, func(context.Context, *kgo.Record) error { return errors.New("a broken release") })
 	awaitOwned(t, []int{4}, broken)
@@ -71,6 +71,7 @@ func retriesSurviveARollback(t *testing.T, c *cluster.Cluster, protocol member.G
 		return sum == records, fmt.Sprint(sum, err)
 	})
 	broken.MustClose(t)
+	time.Sleep(16 * time.Second) // until the retries are overdue, or the second search a minute later would find them
 
 	b := harness.NewRecordLog()
 	harness.StartRunner(t, c, group, topic, b, func(cfg *member.Config) { cfg.GroupProtocol = protocol })

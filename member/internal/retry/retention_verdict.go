@@ -78,11 +78,12 @@ func (d destination) judge(configs request.Configs, sourceConfigs func() (reques
 	}
 	v.problem = fmt.Errorf("retry topic %q has retention.bytes=%d, which can delete records before they are retried; set retention.bytes=-1, or else to that of topic %q",
 		d.name, bytes, d.source)
-	v.finding = tolerated // createTopic falls back to the source's limit if the brokers require one
-	if source, err := sourceConfigs(); err == nil {
-		if sourceBytes, isLimited := source.Limit("retention.bytes"); !isLimited || bytes < sourceBytes {
-			v.finding = risky
-		}
+	source, err := sourceConfigs()
+	sourceBytes, isSourceLimited := source.Limit("retention.bytes")
+	v.finding = risky
+	// createTopic falls back to the source's limit if the brokers require one.
+	if request.IsFatal(err) || (isSourceLimited && bytes >= sourceBytes) {
+		v.finding = tolerated
 	}
 	return v
 }

@@ -29,8 +29,7 @@ type process struct {
 	crashed    atomic.Bool
 	delayJoins atomic.Bool
 
-	created        time.Time
-	hasRetryTopics bool
+	created time.Time
 
 	onHandle atomic.Pointer[func(context.Context)] // called with the handler's context
 
@@ -38,8 +37,8 @@ type process struct {
 	snapshots []snapshotRequest
 }
 
-// A snapshotRequest is the first request of a round, as it has arrived at the coordinator. A member with
-// retry topics sends the same request once a minute, to find former ones.
+// A snapshotRequest is the first request of a round, as it has arrived at the coordinator. The owner of a
+// partition 0 sends the same request once a minute, to find former retry topics.
 type snapshotRequest struct {
 	at       time.Time
 	ownsWork bool // the member has queued records that the job owes
@@ -54,7 +53,7 @@ func (w *world) newProcess(configure func(*member.Config)) *process {
 	if configure != nil {
 		configure(&cfg)
 	}
-	p.created, p.hasRetryTopics = time.Now(), len(cfg.RetryDelays) > 0
+	p.created = time.Now()
 	var err error
 	p.Member, err = member.New(cfg)
 	w.must(err)
@@ -246,9 +245,6 @@ func (p *process) ownsWork() bool {
 
 // retryTopicSearches returns how often the member may have searched for former retry topics.
 func (p *process) retryTopicSearches() int {
-	if !p.hasRetryTopics {
-		return 0
-	}
 	return 1 + int(time.Since(p.created).Minutes())
 }
 

@@ -278,12 +278,13 @@ func TestCaughtUpSendsNothingWithoutACall(t *testing.T) {
 	inPlainJob(t, each, func(t *testing.T, w *world) {
 		p := w.newProcess(nil)
 		p.run()
+		time.Sleep(5 * time.Second)
 		wantSnapshots := func(want int) {
 			t.Helper()
 			time.Sleep(time.Minute)
 			p.mu.Lock()
 			defer p.mu.Unlock()
-			if got := len(p.snapshots); got != want {
+			if got := len(p.snapshots) - p.retryTopicSearches(); got != want {
 				t.Errorf("got %d rounds of requests, want %d", got, want)
 			}
 		}
