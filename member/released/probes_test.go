@@ -61,6 +61,17 @@ func TestProbesOfABlockedMemberByDefault(t *testing.T) {
 	}
 }
 
+func TestProbesOfAReleaseThatHangsFromTheStart(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(10)
+		m := w.start(member.Config{}, func(ctx context.Context, _ []*kgo.Record) error { return hang(ctx) })
+		time.Sleep(290 * time.Second)
+		w.wantProbes(m, true, true)
+		time.Sleep(20 * time.Second)
+		w.wantProbes(m, false, true)
+	})
+}
+
 func TestProbesOfABrokenReleaseByDefault(t *testing.T) {
 	run(t, 1, func(w *world) {
 		w.produce(10)
