@@ -17,7 +17,7 @@ func TestRunCancelsItsHandlersAtOnceIfItsTermIsLost(t *testing.T) {
 	runs := map[string]func(*member.Member, context.Context, member.Handler) error{"Run": (*member.Member).Run, "RunUntil": (*member.Member).RunUntil}
 	for name, run := range runs {
 		for cause, isLost := range map[error]bool{
-			member.ErrLeaseExpired: true, fmt.Errorf("evicted: %w", member.ErrLost): true, member.ErrSuperseded: true, member.ErrLeaderless: true,
+			member.ErrLeaseExpired: true, fmt.Errorf("evicted: %w", member.ErrLost): true, member.ErrSuperseded: true, member.ErrLeaderless: true, member.ErrLeft: true,
 			member.ErrResigned: false, member.ErrClosed: false, context.Canceled: false,
 		} {
 			t.Run(name+" "+cause.Error(), func(t *testing.T) {
