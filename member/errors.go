@@ -62,6 +62,7 @@ var (
 // CommitRecords. Such a call returns nil and changes no offset, because it could
 // include unhandled records. Remove it: the member commits handled records itself.
 //
+// kgo's logger reports each such call as an incorrect reply by the broker.
 // Admin commits, such as kadm's, and commits in a transaction are not affected.
 var ErrCommitBypassed = session.ErrBypassed
 
