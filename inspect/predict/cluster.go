@@ -86,11 +86,11 @@ type Partition struct {
 	MinISR int
 	// Unclean is unclean.leader.election.enable as configured for the topic.
 	Unclean bool
-	// FailedReplicas are replicas whose disk failed although their broker is up.
-	FailedReplicas []int32
 	// Reassigning reports that the replicas can change at any time. If a step removes one from the
 	// ISR, the verdict is not [Safe].
 	Reassigning bool
+	// FailedReplicas are replicas whose disk failed although their broker is up.
+	FailedReplicas []int32
 }
 
 // Group is a group and the partition of __consumer_offsets that it belongs to.
