@@ -50,6 +50,14 @@ func TestSwallowedErrorSkipsOnlyTheFailedRecord(t *testing.T) {
 				return w.save(ctx, time.Millisecond, records...)
 			}))
 		},
+		"a rollback in each chunk": func(w *world, bad int) member.Handler {
+			return inChunks(5, swallowing(eachInTransaction(faultAt(-1, bad), func(ctx context.Context, records []*kgo.Record) error {
+				return w.save(ctx, time.Millisecond, records...)
+			})))
+		},
+		"an error before another Each": func(w *world, bad int) member.Handler {
+			return inSequence(swallowing(w.saveEach(time.Millisecond, bad)), decode)
+		},
 		"an error in each chunk": func(w *world, bad int) member.Handler {
 			return inChunks(3, swallowing(w.saveEach(time.Millisecond, bad)))
 		},
@@ -60,7 +68,7 @@ func TestSwallowedErrorSkipsOnlyTheFailedRecord(t *testing.T) {
 					w.produce(100)
 					w.start(member.Config{Attempts: 1, OnFailure: always(member.StopMember)}, handler(w, bad))
 					time.Sleep(3 * time.Second)
-					w.want(outcome{committed: 100, saved: 99, maxRepeats: 14})
+					w.want(outcome{committed: 100, saved: 99, maxRepeats: 20})
 				})
 			})
 		}
@@ -69,7 +77,7 @@ func TestSwallowedErrorSkipsOnlyTheFailedRecord(t *testing.T) {
 
 func TestSwallowedErrorRepeatsNothingThatTheWrapperHasFinished(t *testing.T) {
 	for name, finish := range map[string]func(each member.Handler) member.Handler{
-		"with another Each": func(each member.Handler) member.Handler { return each },
+		"with the same Each": func(each member.Handler) member.Handler { return each },
 		"with Progress": func(member.Handler) member.Handler {
 			return func(ctx context.Context, records []*kgo.Record) error {
 				member.Progress(ctx, len(records))

@@ -23,7 +23,7 @@ func TestEachInAFailedWrapperFinishesNothingAndLocatesOnlyADeliveredRecord(t *te
 	type batch = []*kgo.Record
 	failAt := func(offset int64, err error) Handler {
 		return func(ctx context.Context, records batch) error {
-			return Each(ctx, records, func(_ context.Context, r *kgo.Record) error {
+			return Each(ctx, records, new(func(_ context.Context, r *kgo.Record) error {
 				if r.Offset != offset {
 					return nil
 				}
@@ -31,7 +31,7 @@ func TestEachInAFailedWrapperFinishesNothingAndLocatesOnlyADeliveredRecord(t *te
 					panic("broken")
 				}
 				return err
-			})
+			}))
 		}
 	}
 	at6, never := failAt(6, errDown), failAt(-1, nil)
@@ -75,7 +75,7 @@ func TestEachInAFailedWrapperFinishesNothingAndLocatesOnlyADeliveredRecord(t *te
 			return at6(ctx, b)
 		}},
 		"a nested Each fails": {culprit: 6, wrapper: func(ctx context.Context, b batch) error {
-			return Each(ctx, b, func(ctx context.Context, r *kgo.Record) error { return at6(ctx, batch{r, r}) })
+			return Each(ctx, b, new(func(ctx context.Context, r *kgo.Record) error { return at6(ctx, batch{r, r}) }))
 		}},
 		"marked some with Progress": {culprit: 6, marked: 4, wrapper: func(ctx context.Context, b batch) error {
 			callstate.Of(ctx).Progress(4)

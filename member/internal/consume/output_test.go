@@ -38,7 +38,7 @@ func (f *fixture) run(t *testing.T, ctx context.Context, work Work) {
 }
 
 func each(handle func(context.Context, *kgo.Record) error) Work {
-	return Work{Style: callstate.Each, Handle: func(ctx context.Context, records []*kgo.Record) error { return Each(ctx, records, handle) }}
+	return Work{Style: callstate.Each, Handle: func(ctx context.Context, records []*kgo.Record) error { return Each(ctx, records, &handle) }}
 }
 
 func partitionOf(ctx context.Context) int32 {

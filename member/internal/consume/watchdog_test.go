@@ -59,7 +59,7 @@ func TestAPartitionWithoutACallStallsUnlessItsWaitIsExpected(t *testing.T) {
 			return nil
 		}},
 		"partitions take turns": {handle: func(ctx context.Context, records []*kgo.Record) error {
-			return Each(ctx, records, func(context.Context, *kgo.Record) error { time.Sleep(stallTimeout - 2*time.Second); return nil })
+			return Each(ctx, records, new(func(context.Context, *kgo.Record) error { time.Sleep(stallTimeout - 2*time.Second); return nil }))
 		}},
 		"an abandoned handler hangs": {
 			handle: succeed, prepare: func(f *fixture) { f.p.last = &worker{done: make(chan struct{})} },
