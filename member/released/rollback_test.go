@@ -227,3 +227,31 @@ func TestRollbackIsNotAssumedOfAPartitionHandlerThatStopsWithNil(t *testing.T) {
 		w.wantAppliedOnce(m, &store)
 	})
 }
+
+// A slowHandler takes that long to start.
+type slowHandler struct {
+	partitionHandler
+	start time.Duration
+}
+
+func (h slowHandler) Start(context.Context, member.FencingToken) (int64, error) {
+	time.Sleep(h.start)
+	return member.Committed, nil
+}
+
+// The work takes 11 s, or 110 s with one record per call.
+func TestRollbackInAnOutageSlowsAPartitionHandlerOnlyBriefly(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(5000)
+		handle := w.withCheckpoint(20*time.Millisecond, w.saveEach(2*time.Millisecond, 20))
+		var opened counter
+		w.kafka.StartPartitions(subscribed(member.Config{}), func(context.Context, member.Partition) (member.PartitionHandler, error) {
+			if opened.add() == 2 {
+				return slowHandler{partitionHandler(handle), 5 * time.Minute}, nil
+			}
+			return partitionHandler(handle), nil
+		})
+		time.Sleep(5*time.Minute + 25*time.Second)
+		w.want(outcome{committed: 5000, saved: 4999, maxRepeats: 11, dead: []int{20}})
+	})
+}

@@ -92,6 +92,36 @@ func TestShrinkingPassesASizeLimit(t *testing.T) {
 	}
 }
 
+// After it has rejected a batch, the store fails any write for 20 ms.
+func TestShrinkingBlamesNoRecordForTheAftermathOfABatch(t *testing.T) {
+	for name, c := range map[string]struct {
+		style string
+		cfg   member.Config
+	}{
+		"batch":        {"batch", member.Config{}},
+		"wrapped Each": {"wrapped Each", member.Config{OnFailure: always(member.DeadLetter)}},
+		"one attempt":  {"wrapped Each", member.Config{OnFailure: always(member.DeadLetter), Attempts: 1}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, 1, func(w *world) {
+				w.produce(1000)
+				down := outage(0)
+				c.cfg.BatchWait = time.Second
+				w.start(c.cfg, batchStyles[c.style](func(ctx context.Context, records []*kgo.Record) error {
+					if len(records) > 100 {
+						down = outage(20 * time.Millisecond)
+					}
+					if down() {
+						return errDown
+					}
+					return w.save(ctx, time.Millisecond, records...)
+				}))
+				w.wantAllSavedAfter(2 * time.Minute)
+			})
+		})
+	}
+}
+
 func TestShrinkingPassesRareTransientErrors(t *testing.T) {
 	run(t, 1, func(w *world) {
 		w.produce(5000)
@@ -125,7 +155,7 @@ func TestShrinkingSparesABatchUnderARateLimit(t *testing.T) {
 						last = time.Now()
 						return w.save(ctx, 0, records...)
 					}))
-					w.wantAllSavedAfter(15 * time.Second)
+					w.wantAllSavedAfter(25 * time.Second)
 				})
 			})
 		}

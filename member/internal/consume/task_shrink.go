@@ -5,8 +5,8 @@ import (
 	"github.com/groupkit/groupkit/member/internal/monitor"
 )
 
-// batchFailures is how often a batch fails as it is, even with fewer attempts. Most failures pass by themselves, and
-// smaller calls cost more requests.
+// batchFailures is how often a batch handler's call fails as it is before each probe, even with fewer attempts. Most
+// failures pass by themselves, and smaller calls cost more requests.
 const batchFailures = 5
 
 // mayBeTooMany reports whether smaller calls are to follow a failure; see the package comment.
@@ -27,7 +27,7 @@ func (t *task) mayBeTooMany(result attemptResult) bool {
 	isUnowned := result.failed != nil && result.failed.kind == unownedOutput
 	hasOwnRule := t.searching || result.suspect != noSuspect || isUnowned
 	isRetried := t.failures > t.attempts // as OnFailure has decided
-	keepsFailing := isRetried && t.failures >= batchFailures
+	keepsFailing := isRetried && t.isProbeDelayed()
 	doubtsSize := p.sizer.wraps || keepsFailing || p.sizer.ceiling.isSet()
 	return doubtsSize && result.blame == blameRecords && !hasOwnRule
 }
@@ -45,8 +45,7 @@ func (t *task) shrink(result attemptResult) bool {
 
 	if !result.located && !result.overran && !result.restarted {
 		from := t.from
-		t.isolated = true
-		if !t.attemptFirst(1) {
+		if !t.probe(result.blame) {
 			return false
 		}
 		// If even one record fails, the size is not the cause. Under a rate limit, the whole batch achieves more.
@@ -67,4 +66,24 @@ func (t *task) shrink(result attemptResult) bool {
 	p.sizer.wrapped.fail(result.repeats)
 	p.notify()
 	return false
+}
+
+// probe tries the first record alone, after its batch has failed. Its result is that of process.
+func (t *task) probe(batch blame) bool {
+	t.isolated = true
+	if t.isProbeDelayed() && batch == blameRecords {
+		probes := (t.failures + t.uncounted) / batchFailures
+		if !t.rest(t.run.cfg.Backoff(probes)) {
+			return false
+		}
+	}
+	return t.attemptFirst(1)
+}
+
+// isProbeDelayed reports whether the next probe follows a backoff. A destination may fail for a moment after a batch
+// that was too large, so only such a probe can use the last attempt. If all were delayed, they would take the
+// requests that a rate limit permits.
+func (t *task) isProbeDelayed() bool {
+	failures := t.failures + t.uncounted
+	return failures > 0 && failures%batchFailures == 0
 }
