@@ -128,9 +128,11 @@ func (c comparison) isFixed() bool {
 }
 
 func (c comparison) isUnknown(name measureName) bool {
-	growth := slices.Min(c.subject.values(name)) - slices.Max(c.release.values(name))
+	now, before := slices.Min(c.subject.values(name)), slices.Max(c.release.values(name))
 	return !slices.ContainsFunc(known, func(d difference) bool {
-		return growth <= d.largest[name] && d.covers(c.subject.traits)
+		isWithinFactor := name == wait && now <= d.waitFactor*before
+		isWithinBounds := now-before <= d.largest[name] || isWithinFactor
+		return isWithinBounds && d.covers(c.subject.traits)
 	})
 }
 

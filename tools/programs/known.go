@@ -23,25 +23,34 @@ var known = []difference{
 		largest:  measurements{calls: 5000}, // a program has 4,000 records, and some fail repeatedly
 	},
 	{
-		sentence: costlyWrapperRepeats,
-		programs: "style=(checkpointed|flushed|summarized)-each " + frequentErrors,
-		largest:  measurements{duplicates: 4000, wait: 100},
+		sentence:   costlyWrapperRepeats,
+		programs:   "style=(checkpointed|flushed|summarized)-each " + frequentErrors,
+		largest:    measurements{duplicates: 2000},
+		waitFactor: 3,
 	},
 	{
-		sentence: costlyWrapperRepeats,
-		programs: "stateful=true style=(produce|.*each) " + frequentErrors,
-		largest:  measurements{duplicates: 4000, wait: 100},
+		sentence:   costlyWrapperRepeats,
+		programs:   "stateful=true style=(produce|.*each) " + frequentErrors,
+		largest:    measurements{duplicates: 2000},
+		waitFactor: 3,
 	},
 	{
-		sentence: "While the destination fails, as under a rate limit, more records reach a retry topic or `OnFailure`, as with a plain `Each`",
-		programs: "style=.*-each one-attempt=true fault=(quota|flaky|outage|shard-down)",
-		largest:  measurements{moved: 4000, deadLettered: 4000, skipped: 4000, wait: 100, ended: 1, runErrors: 2},
+		sentence: oneAttemptMovesMore,
+		programs: "style=.*-each one-attempt=true fault=quota",
+		largest:  measurements{moved: 2600, deadLettered: 1300, skipped: 1300},
+	},
+	{
+		sentence:   oneAttemptMovesMore, // the cause is the same: the failure of several records has no backoff
+		programs:   "style=.*-each one-attempt=true fault=(flaky|outage|shard-down)",
+		largest:    measurements{moved: 1700, deadLettered: 1300, skipped: 1300},
+		waitFactor: 2,
 	},
 }
 
 // Sentences and programs that several differences share.
 const (
 	costlyWrapperRepeats = "While errors are frequent, it can repeat more records or restart more often, and wait up to three times as long"
+	oneAttemptMovesMore  = "While the destination fails, as under a rate limit, more records reach a retry topic or `OnFailure`, as with a plain `Each`"
 	frequentErrors       = "fault=(.*-rows|bad-run|flaky|quota)"
 )
 
@@ -50,6 +59,9 @@ type difference struct {
 	sentence string       // of the changelog, which announces it
 	programs string       // regular expressions, separated by spaces; each must match a whole trait of the program
 	largest  measurements // by how much each measure may grow, in its own unit
+
+	// waitFactor is how many times as long the wait may be.
+	waitFactor int
 
 	// releaseFails allows the release to fail these programs, as by losing records. The checkout must pass them.
 	releaseFails bool
