@@ -2,6 +2,7 @@ package simulate
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -20,7 +21,8 @@ const (
 	Each Style = "Each"
 	// WrappedEach passes its batch to such a handler, and returns the result.
 	WrappedEach Style = "WrappedEach"
-	// SplitEach passes it every other record of the batch, and then the rest.
+	// SplitEach passes it every other record of the batch, and then the rest. It swallows the error of
+	// Each in a call of several records, which the member must notice.
 	SplitEach Style = "SplitEach"
 )
 
@@ -45,10 +47,15 @@ func (h *Host) styled(style Style, group string, handler member.Handler) member.
 			for i, r := range records {
 				parts[i%2] = append(parts[i%2], r)
 			}
-			if err := each(ctx, parts[0]); err != nil {
-				return err
+			err := each(ctx, parts[0])
+			if err == nil {
+				err = each(ctx, parts[1])
 			}
-			return each(ctx, parts[1])
+			isStopped := errors.Is(err, member.ErrInterrupted) || errors.Is(err, context.Canceled)
+			if len(records) > 1 && !isStopped {
+				return nil
+			}
+			return err
 		})
 	}
 	return handler
