@@ -185,6 +185,22 @@ func TestDueTokenNeverCreatesOrMovesAnOffset(t *testing.T) {
 	}
 }
 
+func TestDueTokenSkipsAnOffsetThatHasMoved(t *testing.T) {
+	for moved := range 2 {
+		withRig(t, "", func(t *testing.T, r *rig) {
+			parts := []*fakePartition{r.part, r.other}
+			r.other.moveTo(5)
+			r.commitAt(5)
+			r.overwrite(parts[moved], 9, "")
+			r.start()
+			r.RaiseToken(50)
+			r.StoreTokenSoon()
+			r.wantBound(parts[moved], 9, 0)
+			r.wantBound(parts[1-moved], 5, 50)
+		})
+	}
+}
+
 func TestStoreTokenWaitsForACommitInFlight(t *testing.T) {
 	withRig(t, "and says so", func(t *testing.T, r *rig) {
 		r.commitAt(1)
