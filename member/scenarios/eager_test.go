@@ -43,7 +43,7 @@ func (s *saver) Start(context.Context, member.FencingToken) (int64, error) {
 func (*saver) Handle(context.Context, []*kgo.Record) error { return nil }
 
 func (s *saver) Close(ctx context.Context, cause error) error {
-	if ctx.Err() == nil && !errors.Is(cause, member.ErrLost) {
+	if ctx.Err() == nil && !errors.Is(cause, member.ErrLost) && !errors.Is(cause, member.ErrNotStarted) {
 		s.all.revoked.Add(1)
 		time.Sleep(2 * time.Second)
 	}
@@ -110,6 +110,27 @@ func TestEagerMayDifferBetweenTheLeaderAndThePreviousOwner(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A handler that the member opens after it has rejoined may be closed with ErrNotStarted, and has no state to save.
+func TestEagerFollowerThatWasRemovedLosesItsPartitions(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 4)
+		kafka.StartPartitions(withEager(true), (&savers{t: t}).open)
+		time.Sleep(10 * time.Second)
+		all := &savers{t: t}
+		m := kafka.StartPartitions(withEager(true), all.open)
+		time.Sleep(10 * time.Second)
+		all.revoked.Store(0)
+		removeMember(t, kafka, m)
+		for partition := range int32(4) { // so that a rejected commit races with the heartbeats
+			kafka.ProduceRecords(&kgo.Record{Topic: "t", Partition: partition})
+		}
+		time.Sleep(10 * time.Second)
+		if got := all.revoked.Load(); got != 0 {
+			t.Errorf("%d handlers were closed as revoked, want all as lost", got)
+		}
+	})
 }
 
 // Term.Check finds the removal before any other request does.
