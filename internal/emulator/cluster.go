@@ -76,7 +76,7 @@ type Cluster struct {
 	mu          sync.Mutex
 	metadata    Metadata
 	stopped     map[int32]time.Time // by broker
-	held        map[string]int      // the JoinGroup and SyncGroup requests in flight, by member ID
+	held        map[string]call     // the latest JoinGroup or SyncGroup request in flight, by member ID
 	connections map[*connection]struct{}
 }
 
@@ -88,7 +88,7 @@ func Start(config Config) (*Cluster, error) {
 	c := &Cluster{
 		config: config, started: time.Now(), metadata: Metadata{Controller: 1, ControllerEpoch: 1},
 		endpoints: map[int32]endpoint{}, groups: map[string]*group{}, stopped: map[int32]time.Time{}, connections: map[*connection]struct{}{},
-		held: map[string]int{},
+		held: map[string]call{},
 	}
 	for id := int32(1); id <= config.Brokers; id++ {
 		c.brokers = append(c.brokers, id)

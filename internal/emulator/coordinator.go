@@ -100,7 +100,7 @@ func (c *Cluster) joinGroup(conn call, request *kmsg.JoinGroupRequest) (kmsg.Res
 		}
 		request.MemberID = response.(*kmsg.JoinGroupResponse).MemberID
 	}
-	release := c.holdSession(request.MemberID)
+	release := c.holdSession(request.MemberID, conn)
 	defer release()
 	c.recordJoin(request, conn.clientID)
 	response, err := conn.forward(request)
@@ -208,7 +208,7 @@ func (c *Cluster) ResetGroup(name string) {
 
 // syncGroup waits for the leader's assignment, and forwards the request with it.
 func (c *Cluster) syncGroup(conn call, request *kmsg.SyncGroupRequest) (kmsg.Response, error) {
-	release := c.holdSession(request.MemberID)
+	release := c.holdSession(request.MemberID, conn)
 	defer release()
 	members := membersByKey(c.fake.GroupInfo(request.Group))
 	c.groupsMu.Lock()

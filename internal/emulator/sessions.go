@@ -48,16 +48,16 @@ func (c *Cluster) hasCoordinator(group string) bool {
 	return coordinator != NoLeader && !stopped
 }
 
-// holdSession keeps a member from being evicted until release is called.
-func (c *Cluster) holdSession(memberID string) (release func()) {
+// holdSession keeps a member from being evicted until release is called. It replaces the member's earlier
+// hold, because kfake never responds to a request that the member has repeated on another connection.
+func (c *Cluster) holdSession(memberID string, conn call) (release func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.held[memberID]++
+	c.held[memberID] = conn
 	return func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.held[memberID]--
-		if c.held[memberID] == 0 {
+		if c.held[memberID] == conn {
 			delete(c.held, memberID)
 		}
 	}
@@ -69,7 +69,7 @@ func (c *Cluster) extendSessions(ctx context.Context, info *kfake.GroupInfo) {
 	coordinated := c.hasCoordinator(info.Group)
 	for _, member := range info.Members {
 		c.mu.Lock()
-		held := c.held[member.MemberID] > 0
+		_, held := c.held[member.MemberID]
 		c.mu.Unlock()
 		if coordinated && !held {
 			continue
