@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/groupkit/groupkit/inspect/predict"
@@ -62,12 +63,22 @@ func (e *Engine) Do(ctx context.Context, a Action) error {
 	}
 	defer func() { <-e.acting }()
 	e.mu.Lock()
-	ended := e.ended
-	e.mu.Unlock()
-	if ended {
+	if e.ended {
+		e.mu.Unlock()
 		return ErrClosed
 	}
-	return e.do(a)
+	e.applying = true
+	e.mu.Unlock()
+
+	err := e.do(a)
+
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.applying = false
+	e.guide.deadline = time.Now().Add(e.actionTimeout)
+	e.after(e.actionTimeout+time.Millisecond, e.notifyLocked)
+	e.notifyLocked()
+	return err
 }
 
 func (e *Engine) do(a Action) error {
@@ -143,14 +154,12 @@ func (e *Engine) changeMember(a Action) error {
 		return invalidAction("%s is %s", p.name, was)
 	}
 	switch {
-	case a.Do == Revive:
-		text := p.name + " restarts."
-		if was == CutOff {
-			text = p.name + " is reconnected."
-		}
+	case a.Do == Revive && was == CutOff:
 		p.host.reconnect()
 		p.condition = Up
-		e.emitLocked(AboutAction, text)
+		e.emitLocked(AboutAction, p.name+" is reconnected.")
+	case a.Do == Revive: // a new participant replaces it
+		e.emitLocked(AboutAction, p.name+" restarts.")
 	case a.Do == Stop:
 		p.condition = Stopped
 		e.emitLocked(AboutAction, fmt.Sprintf("%s shuts down gracefully: it commits its offsets and leaves the group.", p.name))
@@ -196,6 +205,8 @@ func (e *Engine) checkNameLocked(name string) error {
 	switch {
 	case name == "" || len(name) > maxNameLength:
 		return invalidAction("a group name must have 1 to %d bytes", maxNameLength)
+	case name != strings.TrimSpace(name):
+		return invalidAction("a group name cannot start or end with a space")
 	case e.groupLocked(name) != nil:
 		return invalidAction("group %q already exists", name)
 	}
@@ -212,7 +223,7 @@ func (e *Engine) addGroup(name string) error {
 		e.mu.Unlock()
 		return err
 	}
-	g := &consumerGroup{name: name, assignor: Assignors()[0]}
+	g := &consumerGroup{name: name, assignor: Assignors()[0], created: e.version}
 	e.groups = append(e.groups, g)
 	if len(e.groups) > 1 {
 		e.emitLocked(AboutAction, fmt.Sprintf("%s is a separate group, so it also receives every record.", name))
@@ -231,20 +242,26 @@ func (e *Engine) emitCoordinatorLocked(name string) {
 	e.emitLocked(AboutCoordinator, text)
 }
 
-// restart restarts all members of a group with a new group ID or assignor.
+// restart restarts the running members of a group with a new group ID or assignor. A disconnected member
+// is stopped, because it would return with the old settings.
 func (e *Engine) restart(g *consumerGroup, a Action) error {
 	e.mu.Lock()
-	var err error
-	switch {
-	case a.Do == Rename:
-		err = e.checkNameLocked(a.To)
-	case !slices.Contains(Assignors(), a.To):
-		err = invalidAction("there is no assignor %q; use one of %s", a.To, enumerate(Assignors()))
-	}
-	e.mu.Unlock()
-	if err != nil {
+	if err := e.checkRestartLocked(g, a); err != nil {
+		e.mu.Unlock()
 		return err
 	}
+	var running []string
+	for _, p := range g.members {
+		switch p.condition {
+		case Up:
+			running = append(running, p.name)
+			p.condition = Stopped
+		case CutOff:
+			p.condition = Stopped
+			e.emitLocked(AboutAction, fmt.Sprintf("%s is disconnected, so it is stopped. It gets the new settings when you start it.", p.name))
+		}
+	}
+	e.mu.Unlock()
 	e.stopMembers(g)
 	e.mu.Lock()
 	if a.Do == Rename {
@@ -256,16 +273,29 @@ func (e *Engine) restart(g *consumerGroup, a Action) error {
 		e.emitLocked(AboutAction, fmt.Sprintf("The members of %s restart with the %s assignor.", g.name, a.To))
 	}
 	g.generation, g.leader = 0, "" // the group is empty
+	for _, p := range g.members {
+		p.membership = membership{}
+	}
 	name := g.name
-	members := slices.Clone(g.members)
 	e.mu.Unlock()
 	if e.emulated != nil {
 		e.emulated.ResetGroup(name)
 	}
-	for _, p := range members {
-		if p.condition == Up {
-			err = errors.Join(err, e.join(g, p.name))
-		}
+	var err error
+	for _, member := range running {
+		err = errors.Join(err, e.join(g, member))
 	}
 	return err
+}
+
+func (e *Engine) checkRestartLocked(g *consumerGroup, a Action) error {
+	switch {
+	case a.Do == Rename && a.To == g.name:
+		return invalidAction("the group is already named %q; enter a different name", g.name)
+	case a.Do == Rename:
+		return e.checkNameLocked(a.To)
+	case !slices.Contains(Assignors(), a.To):
+		return invalidAction("there is no assignor %q; use one of %s", a.To, enumerate(Assignors()))
+	}
+	return nil
 }

@@ -9,5 +9,5 @@
 //
 // [Engine.Do] applies an action, and [Engine.Next] returns the resulting state and events. [Steps]
 // defines the tour, which [Advance] advances. Each step derives its sentences and its next action from
-// the state, because the user may also act outside the tour.
+// the current state alone, because the user may also act outside the tour.
 package playground

@@ -3,6 +3,7 @@ package playground
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/internal/emulator"
@@ -12,13 +13,12 @@ import (
 type history struct {
 	leader     int32           // the last broker that served as its leader
 	replicated map[int32]int64 // the records that each replica had when it was last in the ISR
-	election   election        // the last successful one
 }
 
 // An election gave a partition a new leader.
 type election struct {
 	predict.Change
-	lost    int64 // records
+	lost    int64 // records; counted only for the demo's topic
 	version int64 // of the state before it
 }
 
@@ -37,10 +37,29 @@ func (e *Engine) requestElection(a Action) error {
 	case a.Do == AllowUnclean:
 		e.allowUncleanLocked(a.On)
 	default:
-		e.applyLocked(predict.ElectPreferred())
-		e.emulated.DisconnectClients() // clients reconnect to the new leaders
+		e.electPreferredLocked()
 	}
 	return nil
+}
+
+func (e *Engine) electPreferredLocked() {
+	e.emitLocked(AboutAction, "A preferred leader election returns each partition to its first replica.")
+	needed := false
+	for _, p := range e.cluster.Partitions {
+		preferred := p.Replicas[0]
+		if p.Topic != e.topic || p.Leader == preferred {
+			continue
+		}
+		needed = true
+		if !slices.Contains(p.ISR, preferred) {
+			e.emitLocked(AboutPartition, fmt.Sprintf("%s-%d cannot return to broker %d, which is not in sync.", p.Topic, p.Partition, preferred))
+		}
+	}
+	if !needed {
+		e.emitLocked(AboutPartition, fmt.Sprintf("Every partition of %s already has its preferred leader.", e.topic))
+	}
+	e.applyLocked(predict.ElectPreferred())
+	e.emulated.DisconnectClients() // clients reconnect to the new leaders
 }
 
 func (e *Engine) allowUncleanLocked(on bool) {
@@ -73,6 +92,9 @@ func (e *Engine) applyLocked(step predict.Step) {
 	e.electControllerLocked(before.Controller, outcome.Controller)
 	for _, change := range outcome.Partitions {
 		e.leaderEpochs[change.TopicPartition]++
+		if change.To != nil {
+			e.elections[change.TopicPartition] = election{Change: change, version: e.version}
+		}
 	}
 	for _, p := range before.Partitions {
 		if p.Topic == e.topic {
@@ -107,8 +129,10 @@ func (e *Engine) reportPartitionLocked(before predict.Cluster, was predict.Parti
 			continue
 		}
 		leader := *change.To
-		h.election = election{Change: change, lost: e.written[was.Partition] - h.replicated[leader], version: e.version}
-		e.emitLocked(AboutPartition, explainElection(h.election, h.leader, e.conditions[leader]))
+		elected := e.elections[change.TopicPartition]
+		elected.lost = e.written[was.Partition] - h.replicated[leader]
+		e.elections[change.TopicPartition] = elected
+		e.emitLocked(AboutPartition, explainElection(elected, h.leader, e.conditions[leader]))
 		h.leader = leader
 	}
 }
@@ -152,6 +176,7 @@ func (e *Engine) electControllerLocked(before *int32, c predict.Controller) {
 	e.cluster.Controller = &winner
 	if before == nil || *before != winner {
 		e.controllerEpoch++
+		e.controllerElected = e.version
 		e.emitLocked(AboutController, fmt.Sprintf("Broker %d is the new controller: it won the votes of a majority of the %d voters.", winner, len(c.Quorum.Voters)))
 	}
 }

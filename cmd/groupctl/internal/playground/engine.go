@@ -47,20 +47,23 @@ type Engine struct {
 	closed  chan struct{}
 	running sync.WaitGroup
 
-	mu              sync.Mutex
-	cluster         predict.Cluster // as the controller knows it
-	conditions      map[int32]Condition
-	controllerEpoch int32
-	unclean         bool
-	guide           guide
-	groups          []*consumerGroup
-	written         [partitions]int64
-	leaderEpochs    map[predict.TopicPartition]int32
-	histories       [partitions]history
-	events          []Event
-	version         int64
-	changed         chan struct{}
-	ended           bool
+	mu                sync.Mutex
+	cluster           predict.Cluster // as the controller knows it
+	conditions        map[int32]Condition
+	controllerEpoch   int32
+	controllerElected int64 // the version at the controller's election
+	applying          bool  // an action is partly applied, so the tour waits
+	unclean           bool
+	guide             guide
+	groups            []*consumerGroup
+	written           [partitions]int64
+	leaderEpochs      map[predict.TopicPartition]int32
+	elections         map[predict.TopicPartition]election // the last successful ones
+	histories         [partitions]history
+	events            []Event
+	version           int64
+	changed           chan struct{}
+	ended             bool
 }
 
 // Start starts an emulated cluster of three to five brokers, with one topic and no group yet.
@@ -93,7 +96,7 @@ func newEngine(topic string, session, actionTimeout time.Duration) *Engine {
 	return &Engine{
 		topic: topic, session: session, actionTimeout: actionTimeout, version: 1,
 		began: time.Now(), acting: make(chan struct{}, 1), closed: make(chan struct{}), changed: make(chan struct{}),
-		conditions: map[int32]Condition{}, leaderEpochs: map[predict.TopicPartition]int32{},
+		conditions: map[int32]Condition{}, leaderEpochs: map[predict.TopicPartition]int32{}, elections: map[predict.TopicPartition]election{},
 	}
 }
 

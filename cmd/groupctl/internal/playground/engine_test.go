@@ -223,12 +223,62 @@ func TestGroupActions(t *testing.T) {
 	})
 }
 
+func TestGroupRestartLetsADisconnectedMemberRejoin(t *testing.T) {
+	for _, restart := range []Action{{Do: Choose, Group: "billing", To: "range"}, {Do: Rename, Group: "billing", To: "invoices"}} {
+		play(t, func(t *testing.T, e *Engine) {
+			do(t, e, Action{Do: Cut, Member: "bob"})
+			do(t, e, restart)
+			do(t, e, Action{Do: Revive, Member: "bob"})
+			time.Sleep(15 * time.Second)
+			if bob := snapshot(t, e).State.Groups[0].Members[1]; len(bob.Partitions) == 0 || bob.Handled == 0 {
+				t.Errorf("after %+v: got %+v, want a member that consumes", restart, bob)
+			}
+		})
+	}
+}
+
+// dan gets its partition only in the second of two cooperative rebalances.
+func TestGroupCallsOnlyASpareMemberIdle(t *testing.T) {
+	play(t, func(t *testing.T, e *Engine) {
+		for range 2 {
+			do(t, e, Action{Do: AddMember, Group: "billing"})
+			u, err := e.Await(t.Context(), func(s State) bool {
+				if dan := s.Groups[0].Members[3]; dan.Idle {
+					t.Errorf("got %+v, want the fourth member not to be idle", dan)
+				}
+				return s.Settled()
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, event := range u.Events {
+				if strings.HasPrefix(event.Text, "dan has no partition") {
+					t.Errorf("got the event %q, want none like it", event.Text)
+				}
+			}
+		}
+		wantEvent(t, e, "eve has no partition")
+	})
+}
+
+func TestPreferredElectionSaysWhyNothingMoves(t *testing.T) {
+	play(t, func(t *testing.T, e *Engine) {
+		do(t, e, Action{Do: ElectPreferred})
+		wantEvent(t, e, "Every partition of orders already has its preferred leader.")
+		do(t, e, Action{Do: Kill, Broker: 1})
+		time.Sleep(2 * brokerSession)
+		do(t, e, Action{Do: ElectPreferred})
+		wantEvent(t, e, "orders-0 cannot return to broker 1, which is not in sync.")
+	})
+}
+
 func TestInvalidActions(t *testing.T) {
 	play(t, func(t *testing.T, e *Engine) {
 		for _, a := range []Action{
 			{}, {Do: "dance"}, {Do: Kill}, {Do: Kill, Broker: 9}, {Do: Kill, Member: "zoe"}, {Do: Revive, Broker: 1}, {Do: Revive, Member: "ann"},
 			{Do: AddMember}, {Do: AddGroup}, {Do: AddGroup, Group: "billing"}, {Do: Rename, Group: "billing"},
 			{Do: Rename, Group: "billing", To: strings.Repeat("x", 101)}, {Do: Choose, Group: "billing", To: "best"},
+			{Do: Rename, Group: "billing", To: "  "}, {Do: Rename, Group: "billing", To: "billing"}, {Do: AddGroup, Group: "billing "},
 		} {
 			if err := e.Do(t.Context(), a); !errors.Is(err, ErrAction) {
 				t.Errorf("%+v: got %v, want ErrAction", a, err)

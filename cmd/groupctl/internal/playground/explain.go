@@ -61,7 +61,7 @@ func explainLoss(lost int64) string {
 	if lost == 0 {
 		return "It had every record, so none is lost."
 	}
-	return fmt.Sprintf("The partition lost %s that this replica never received.", count(lost, "record"))
+	return fmt.Sprintf("The partition lost %s that this replica never received. The emulation keeps every record, so its offsets do not go back as Kafka's would.", count(lost, "record"))
 }
 
 // explainEndOfTerm returns the reason for the cause of Lead's context, without the details of the

@@ -59,6 +59,8 @@ type consumerGroup struct {
 	generation int32
 	leader     string
 	read       [partitions]int64 // the next offset of each partition
+	created    int64             // the version at which it was added
+	failedOver int64             // the version at which the leader replaced a failed one, or 0
 }
 
 func (e *Engine) groupLocked(group string) *consumerGroup {
@@ -76,10 +78,19 @@ type participant struct {
 	member    *member.Member
 	done      chan struct{} // closed when Run returns
 	condition Condition
-	leading   bool // Lead is running
-	assigned  []int32
+	leading   bool  // Lead is running
+	token     int64 // the fencing token of its last term
 	handled   int64
 	id        string // the member ID
+	membership
+}
+
+// A membership is a member's place in its group. It is zero until the first assignment, and after an eviction.
+type membership struct {
+	generation int32 // of its last assignment
+	assigned   []int32
+	idle       bool  // a completed rebalance left it without a partition
+	promoted   int64 // the version at which it last stopped being idle, or 0
 }
 
 // join starts a member with the given name.
@@ -137,6 +148,7 @@ func (e *Engine) lead(ctx context.Context, p *participant, term member.Term) err
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		p.leading = leading
+		p.token = term.FencingToken().Number
 		if p.condition != Killed && !e.ended { // a killed process reports nothing
 			e.emitLocked(AboutLead, text)
 		}
@@ -160,23 +172,58 @@ func (e *Engine) observe(g *consumerGroup, p *participant, event member.Event) {
 		if e.real != nil {
 			e.trackGenerationLocked(g, p, event)
 		}
-		var has []int32
-		for _, tp := range event.Assigned {
-			has = append(has, tp.Partitions...)
-		}
-		slices.Sort(has)
-		if slices.Equal(has, p.assigned) && (len(has) > 0 || len(g.members) <= partitions) {
-			return
-		}
-		p.assigned = has
-		if len(has) > 0 {
-			e.emitLocked(AboutGroup, fmt.Sprintf("%s is assigned %s.", p.name, partitionList(has)))
-		} else {
-			e.emitLocked(AboutGroup, fmt.Sprintf("%s has no partition in this generation.", p.name))
-		}
+		e.assignLocked(p, event)
+		e.findIdleLocked(g)
+		e.notifyLocked()
 	case member.EventFenced:
 		e.emitLocked(AboutGroup, fmt.Sprintf("%s stops consuming, because its lease expired and its partitions may have been reassigned.", p.name))
 	}
+}
+
+// assignLocked records and reports a member's assignment.
+func (e *Engine) assignLocked(p *participant, event member.Event) {
+	var has []int32
+	for _, tp := range event.Assigned {
+		has = append(has, tp.Partitions...)
+	}
+	slices.Sort(has)
+	changed := !slices.Equal(has, p.assigned)
+	p.generation = event.Generation
+	p.assigned = has
+	if !changed || len(has) == 0 {
+		return
+	}
+	if p.idle {
+		p.idle = false
+		p.promoted = e.version
+	}
+	e.emitLocked(AboutAssignment, fmt.Sprintf("%s is assigned %s.", p.name, partitionList(has)))
+}
+
+// findIdleLocked records and reports the members that a completed rebalance has left without a partition.
+// An empty assignment alone does not show that, because a cooperative assignor needs two rebalances.
+func (e *Engine) findIdleLocked(g *consumerGroup) {
+	owners := 0
+	for _, p := range g.members {
+		if g.includes(p) && len(p.assigned) > 0 {
+			owners++
+		}
+	}
+	if owners < partitions {
+		return
+	}
+	for _, p := range g.members {
+		spare := g.includes(p) && len(p.assigned) == 0
+		if spare && !p.idle {
+			p.idle = true
+			e.emitLocked(AboutAssignment, fmt.Sprintf("%s has no partition, because each one already has an owner.", p.name))
+		}
+	}
+}
+
+// includes reports whether a member has its assignment of the current generation.
+func (g *consumerGroup) includes(p *participant) bool {
+	return p.generation > 0 && p.generation == g.generation
 }
 
 func partitionList(list []int32) string {
@@ -228,6 +275,13 @@ func (e *Engine) setLeaderLocked(g *consumerGroup, leader string) {
 	default:
 		text = fmt.Sprintf("%s replaces %s as the leader of %s, because the coordinator picks one of the remaining members.", leader, g.leader, g.name)
 	}
+	g.failedOver = 0
+	for _, p := range g.members {
+		failed := p.condition == Killed || p.condition == CutOff
+		if p.name == g.leader && failed {
+			g.failedOver = e.version
+		}
+	}
 	g.leader = leader
 	e.emitLocked(AboutGroup, text)
 }
@@ -243,7 +297,7 @@ func (e *Engine) onGeneration(generation emulator.Generation) {
 	g.generation = generation.Number
 	for _, p := range g.members {
 		if !slices.Contains(generation.Clients, p.name) {
-			p.assigned = nil // its partitions are reassigned
+			p.membership = membership{} // its partitions are reassigned
 		}
 	}
 	switch {

@@ -150,7 +150,7 @@ func (e *Engine) trackGenerationLocked(g *consumerGroup, p *participant, event m
 		g.generation = event.Generation
 		for _, other := range g.members {
 			if other.condition != Up {
-				other.assigned = nil // its partitions are reassigned
+				other.membership = membership{} // its partitions are reassigned
 			}
 		}
 	}
@@ -161,7 +161,7 @@ func (e *Engine) trackGenerationLocked(g *consumerGroup, p *participant, event m
 
 // steps returns the tour, on a real cluster without the steps that stop a broker.
 func (e *Engine) steps() []Step {
-	return slices.DeleteFunc(Steps(), func(s Step) bool { return e.real != nil && s.about != AboutGroup })
+	return slices.DeleteFunc(Steps(), func(s Step) bool { return e.real != nil && s.Shows != "members" })
 }
 
 // cleanUp deletes the topic and the groups. It first evicts killed members, because only an empty group

@@ -2,6 +2,7 @@ package playground
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -17,6 +18,9 @@ type State struct {
 	Groups     []Group     `json:"groups"`
 	Unclean    bool        `json:"unclean"` // whether unclean elections are allowed
 	Tour       Tour        `json:"tour"`
+
+	controllerEpoch   int32
+	controllerElected int64 // the version at its election
 }
 
 // Condition is the status of a broker or member.
@@ -36,20 +40,29 @@ type Broker struct {
 	ID         int32     `json:"id"`
 	Condition  Condition `json:"condition"`
 	Controller bool      `json:"controller"`
+
+	undetected bool // it has failed, but its session has not timed out
+}
+
+// ReplicaSet is the leader and the replicas of a partition.
+type ReplicaSet struct {
+	Leader   *int32  `json:"leader"` // nil if the partition is offline
+	Replicas []int32 `json:"replicas"`
+	InSync   []int32 `json:"inSync"`
+
+	name     string   // such as orders-0
+	election election // the last successful one
+	awaited  int32    // the last known leader, if the controller has found the partition offline
 }
 
 // Partition is a partition of the topic.
 type Partition struct {
-	Topic    string  `json:"topic"`
-	Number   int32   `json:"number"`
-	Leader   *int32  `json:"leader"` // nil if the partition is offline
-	Replicas []int32 `json:"replicas"`
-	InSync   []int32 `json:"inSync"`
-	Written  int64   `json:"written"` // records
+	Topic  string `json:"topic"`
+	Number int32  `json:"number"`
+	ReplicaSet
+	Written int64 `json:"written"` // records
 
-	election election        // the last successful one
-	awaited  []int32         // the last known leader, if the partition is offline
-	missing  map[int32]int64 // the records that each out-of-sync replica lacks
+	missing map[int32]int64 // the records that each out-of-sync replica lacks
 }
 
 // Group is a consumer group and the derivation of its coordinator.
@@ -65,6 +78,10 @@ type Group struct {
 	Generation  int32    `json:"generation"`
 	Assignor    string   `json:"assignor"`
 	Members     []Member `json:"members"`
+
+	offsets    ReplicaSet // its partition of __consumer_offsets
+	created    int64      // the version at which it was added
+	failedOver int64      // the version at which its leader replaced a failed one, or 0
 }
 
 // Member is a member of a group.
@@ -74,18 +91,24 @@ type Member struct {
 	Leader     bool      `json:"leader"`
 	Leading    bool      `json:"leading"` // its Lead function is running
 	Partitions []int32   `json:"partitions"`
+	Idle       bool      `json:"idle"`    // a completed rebalance left it without a partition
 	Handled    int64     `json:"handled"` // records
+
+	joined   bool  // it has its assignment of the current generation
+	token    int64 // the fencing token, if Leading is set
+	promoted int64 // the version at which it last stopped being idle, or 0
 }
 
 // Subject is the category of an event.
 type Subject string
 
-// The subjects: the four elections, the Lead function, and actions.
+// The subjects: the four elections, assignments, the Lead function, and actions.
 const (
 	AboutController  Subject = "controller"
 	AboutPartition   Subject = "partition"
 	AboutCoordinator Subject = "coordinator"
 	AboutGroup       Subject = "group"
+	AboutAssignment  Subject = "assignment"
 	AboutLead        Subject = "lead"
 	AboutAction      Subject = "action"
 )
@@ -111,7 +134,7 @@ type Update struct {
 	Assignors []string `json:"assignors,omitempty"`
 }
 
-// Pace is the minimum interval between two updates of a page.
+// Pace is the minimum interval between two updates of a page. page/engine.js in package web repeats it.
 const Pace = 200 * time.Millisecond
 
 // maxEvents is the number of events retained for late subscribers.
@@ -162,39 +185,6 @@ func (e *Engine) Await(ctx context.Context, condition func(State) bool) (Update,
 	}
 }
 
-func (s State) isUp(broker int32) bool {
-	return slices.ContainsFunc(s.Brokers, func(b Broker) bool { return b.ID == broker && b.Condition == Up })
-}
-
-// members returns the number of members in all groups, including stopped ones.
-func (s State) members() (n int) {
-	for _, g := range s.Groups {
-		n += len(g.Members)
-	}
-	return n
-}
-
-// Settled reports whether every group has finished rebalancing.
-func (s State) Settled() bool {
-	return !slices.ContainsFunc(s.Groups, func(g Group) bool { return !g.settled() })
-}
-
-// settled reports whether each partition has one running owner, as many members as possible own a
-// partition, and Lead is running.
-func (g Group) settled() bool {
-	running, leading := 0, false
-	var owned []int32
-	for _, m := range g.Members {
-		if m.Condition == Up {
-			running++
-			leading = leading || m.Leading
-			owned = append(owned, m.Partitions...)
-		}
-	}
-	slices.Sort(owned)
-	return leading && len(owned) == partitions && len(slices.Compact(owned)) == partitions && len(readers(g)) == min(running, partitions)
-}
-
 // notifyLocked increments the version and wakes the callers of Next.
 func (e *Engine) notifyLocked() {
 	e.version++
@@ -209,37 +199,48 @@ func (e *Engine) emitLocked(about Subject, text string) {
 }
 
 func (e *Engine) stateLocked() State {
-	s := State{Brokers: []Broker{}, Voters: len(e.cluster.Voters), Partitions: []Partition{}, Groups: []Group{}, Unclean: e.unclean}
+	s := State{
+		Brokers: []Broker{}, Voters: len(e.cluster.Voters), Partitions: []Partition{}, Groups: []Group{}, Unclean: e.unclean,
+		controllerEpoch: e.controllerEpoch, controllerElected: e.controllerElected,
+	}
 	for _, b := range e.cluster.Brokers {
-		s.Brokers = append(s.Brokers, Broker{b.ID, e.conditionLocked(b.ID), e.cluster.Controller != nil && *e.cluster.Controller == b.ID})
+		s.Brokers = append(s.Brokers, e.describeBrokerLocked(b))
 	}
 	for _, p := range e.cluster.Partitions {
 		if p.Topic == e.topic {
-			s.Partitions = append(s.Partitions, e.describeLocked(p))
+			s.Partitions = append(s.Partitions, e.describePartitionLocked(p))
 		}
 	}
 	for _, g := range e.groups {
-		home := e.offsetsPartitionLocked(g.name)
-		group := Group{
-			Name: g.name, Hash: inspect.Hash(g.name), Partition: home.Partition, Of: e.offsetsPartitionCountLocked(),
-			Coordinator: servingLeader(e.cluster, home), Replicas: home.Replicas, InSync: append([]int32{}, home.ISR...), Read: slices.Clone(g.read[:]),
-			Generation: g.generation, Assignor: g.assignor, Members: []Member{},
-		}
-		for _, p := range g.members {
-			group.Members = append(group.Members, Member{
-				Name: p.name, Condition: p.condition, Leader: g.leader == p.name, Leading: p.leading,
-				Partitions: append([]int32{}, p.assigned...), Handled: p.handled,
-			})
-		}
-		s.Groups = append(s.Groups, group)
+		s.Groups = append(s.Groups, e.describeGroupLocked(g))
 	}
 	if len(s.Groups) > 0 {
-		s.Tour = e.guide.progressLocked(e.steps(), s, e.events)
+		s.Tour = e.tourLocked(s)
 	}
 	return s
 }
 
-func (e *Engine) describeLocked(p predict.Partition) Partition {
+func (e *Engine) describeBrokerLocked(b predict.Broker) Broker {
+	broker := Broker{ID: b.ID, Condition: e.conditionLocked(b.ID)}
+	broker.Controller = e.cluster.Controller != nil && *e.cluster.Controller == b.ID
+	if e.emulated != nil {
+		broker.undetected = broker.failed() && !b.Down
+	}
+	return broker
+}
+
+func (e *Engine) describeReplicasLocked(p predict.Partition) ReplicaSet {
+	r := ReplicaSet{
+		Leader: servingLeader(e.cluster, p), Replicas: p.Replicas, InSync: append([]int32{}, p.ISR...),
+		name: fmt.Sprintf("%s-%d", p.Topic, p.Partition), election: e.elections[predict.TopicPartition{Topic: p.Topic, Partition: p.Partition}],
+	}
+	if len(p.LastKnownELR) > 0 {
+		r.awaited = p.LastKnownELR[0]
+	}
+	return r
+}
+
+func (e *Engine) describePartitionLocked(p predict.Partition) Partition {
 	h, written := e.histories[p.Partition], e.written[p.Partition]
 	missing := map[int32]int64{}
 	for _, id := range p.Replicas {
@@ -247,11 +248,28 @@ func (e *Engine) describeLocked(p predict.Partition) Partition {
 			missing[id] = written - h.replicated[id]
 		}
 	}
-	return Partition{
-		Topic: p.Topic, Number: p.Partition, Leader: servingLeader(e.cluster, p), Replicas: p.Replicas,
-		InSync: append([]int32{}, p.ISR...), Written: written,
-		election: h.election, awaited: p.LastKnownELR, missing: missing,
+	return Partition{Topic: p.Topic, Number: p.Partition, ReplicaSet: e.describeReplicasLocked(p), Written: written, missing: missing}
+}
+
+func (e *Engine) describeGroupLocked(g *consumerGroup) Group {
+	home := e.offsetsPartitionLocked(g.name)
+	offsets := e.describeReplicasLocked(home)
+	group := Group{
+		Name: g.name, Hash: inspect.Hash(g.name), Partition: home.Partition, Of: e.offsetsPartitionCountLocked(),
+		Coordinator: offsets.Leader, Replicas: offsets.Replicas, InSync: offsets.InSync, Read: slices.Clone(g.read[:]),
+		Generation: g.generation, Assignor: g.assignor, Members: []Member{},
+		offsets: offsets, created: g.created, failedOver: g.failedOver,
 	}
+	for _, p := range g.members {
+		// A restarted member does not inherit the leadership of its former process.
+		leads := g.leader == p.name && p.generation > 0
+		group.Members = append(group.Members, Member{
+			Name: p.name, Condition: p.condition, Leader: leads, Leading: p.leading,
+			Partitions: append([]int32{}, p.assigned...), Idle: p.idle, Handled: p.handled,
+			joined: g.includes(p), token: p.token, promoted: p.promoted,
+		})
+	}
+	return group
 }
 
 // offsetsPartitionLocked returns the group's partition of __consumer_offsets, whose leader is the

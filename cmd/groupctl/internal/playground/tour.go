@@ -4,72 +4,69 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 )
 
-// Tour is the progress of the tour.
+// Tour is the tour's card. It is derived from the current state.
 type Tour struct {
 	Step  string   `json:"step"`  // its ID
 	Say   string   `json:"say"`   // the current explanation
 	Next  string   `json:"next"`  // the label of Advance's action
-	Waits bool     `json:"waits"` // the last action has not taken effect, so Advance does nothing
+	Waits bool     `json:"waits"` // the cluster is still changing, so Advance does nothing
 	Ended bool     `json:"ended"` // the step has nothing more to do
-	Told  []string `json:"told"`  // events since the last action
+	Facts []string `json:"facts"` // the state of the step's subject
 }
 
-// A guide tracks the progress of the tour. The engine's lock guards all fields.
+// A guide is the position in the tour. The engine's lock guards all fields.
 type guide struct {
-	step    int
-	began   int64     // the version at the start of the step
-	last    cue       // the step's last action, if any
-	pending bool      // the last action has not taken effect
-	before  State     // the state before the last action
-	since   int64     // the version before the last action
-	late    time.Time // when the last action times out
-	end     string    // the step's conclusion, which later changes leave as it is
+	step  int
+	began int64 // the version at the start of the step
+	// deadline ends the wait for the effects of the last action. It is zero once they have occurred.
+	deadline time.Time
 }
 
-// cueLocked marks the last action as completed if it has taken effect, and returns what follows it. It
-// returns the zero cue until then.
-func (g *guide) cueLocked(step Step, now State) cue {
-	if g.end != "" {
-		return cue{say: g.end, ends: true}
+// cueLocked returns what the current step says and offers in the given state.
+func (e *Engine) cueLocked(now State) cue {
+	g := &e.guide
+	next := cue{kind: cueWaits}
+	if len(undetectedFacts(now)) == 0 {
+		next = e.steps()[g.step].next(scene{now, g.began})
 	}
-	if g.pending && !g.last.over(now) {
-		return cue{}
-	}
-	g.pending = false
-	next := step.next(scene{now: now, began: g.began, done: g.last.action, before: g.before})
-	if next.ends {
-		g.end = next.say
+	switch {
+	case next.kind != cueWaits:
+		g.deadline = time.Time{}
+	case !g.deadline.IsZero() && time.Now().After(g.deadline):
+		return overdue
 	}
 	return next
 }
 
-// progressLocked returns the progress of the tour in the given state.
-func (g *guide) progressLocked(steps []Step, now State, events []Event) Tour {
-	step := steps[g.step]
-	next := g.cueLocked(step, now)
-	t := Tour{Step: step.ID, Say: cmp.Or(next.say, step.lesson), Ended: next.ends, Told: []string{}}
-	switch {
-	case t.Ended && g.step == len(steps)-1:
-		t.Next = "Restart the tour"
-	case t.Ended:
-		t.Next = "Next step"
-	case g.pending && time.Now().After(g.late):
-		t.Say, t.Next = "The last action has not had its expected effect.", StartAll
-	case g.pending:
-		t.Waits, t.Next = true, "Waiting…"
-	default:
-		t.Next = cmp.Or(next.action.String(), StartAll)
+// tourLocked returns the tour's card for the given state.
+func (e *Engine) tourLocked(now State) Tour {
+	steps := e.steps()
+	step := steps[e.guide.step]
+	next := cue{kind: cueWaits}
+	if !e.applying {
+		next = e.cueLocked(now)
 	}
-	acted := g.last.action != Action{}
-	for _, e := range events {
-		concerns := e.About == step.about && (step.about != AboutPartition || strings.Contains(e.Text, step.Shows))
-		if acted && e.version > g.since && (e.About == AboutAction || concerns) && len(t.Told) < 2 {
-			t.Told = append(t.Told, e.Text)
+	t := Tour{Step: step.ID, Say: cmp.Or(next.say, step.lesson), Facts: undetectedFacts(now)}
+	if len(t.Facts) == 0 {
+		t.Facts = step.facts(scene{now, e.guide.began})
+	}
+	switch next.kind {
+	case cueWaits:
+		t.Next = "Waiting…"
+		t.Waits = true
+	case cueActs:
+		t.Next = next.action.String()
+	case cueStuck:
+		t.Next = StartAll
+	case cueEnds:
+		t.Next = "Next step"
+		if e.guide.step == len(steps)-1 {
+			t.Next = "Restart the tour"
 		}
+		t.Ended = true
 	}
 	return t
 }
@@ -102,49 +99,27 @@ func (a Action) String() string {
 	return string(a.Do)
 }
 
-// advance applies the tour's next action.
+// advance does what the tour's button offers.
 func (e *Engine) advance() error {
 	e.mu.Lock()
-	now := e.stateLocked()
-	g := &e.guide
+	next := e.cueLocked(e.stateLocked())
+	at := e.guide.step
+	e.mu.Unlock()
 	steps := e.steps()
 	switch {
-	case now.Tour.Waits:
-		e.mu.Unlock()
+	case next.kind == cueWaits:
 		return nil
-	case now.Tour.Ended && g.step < len(steps)-1:
-		next := steps[g.step+1].ID
-		e.mu.Unlock()
-		return e.visit(next)
-	case now.Tour.Ended:
-		e.mu.Unlock()
+	case next.kind == cueStuck:
+		return e.startOver(steps[at].ID)
+	case next.kind == cueEnds && at == len(steps)-1:
 		return e.startOver(steps[0].ID)
-	case now.Tour.Next == StartAll:
-		at := steps[g.step].ID
-		e.mu.Unlock()
-		return e.startOver(at)
+	case next.kind == cueEnds:
+		return e.visit(steps[at+1].ID)
 	}
-	previous := *g
-	g.last = g.cueLocked(steps[g.step], now)
-	g.pending = true
-	g.before = now
-	g.since = e.version
-	g.late = time.Now().Add(e.actionTimeout)
-	action := g.last.action
-	e.mu.Unlock()
-	if action.Do == AddGroup {
-		action.Group = e.nameOf(action.Group)
+	if next.action.Do == AddGroup {
+		next.action.Group = e.nameOf(next.action.Group)
 	}
-	err := e.do(action)
-	if err != nil {
-		e.mu.Lock()
-		*g = previous
-		e.notifyLocked()
-		e.mu.Unlock()
-		return err
-	}
-	e.after(e.actionTimeout+time.Millisecond, e.notifyLocked)
-	return nil
+	return e.do(next.action)
 }
 
 // show starts a step with the cluster as it is.

@@ -10,7 +10,14 @@ import (
 // advance applies the tour's next action, and returns the progress once it has taken effect.
 func advance(t *testing.T, e *Engine) Tour {
 	t.Helper()
+	awaitTour(t, e)
 	do(t, e, Action{Do: Advance})
+	return awaitTour(t, e)
+}
+
+// awaitTour returns the tour's card once it has stopped waiting.
+func awaitTour(t *testing.T, e *Engine) Tour {
+	t.Helper()
 	for snapshot(t, e).State.Tour.Waits {
 		time.Sleep(100 * time.Millisecond)
 	}
@@ -32,14 +39,14 @@ func wantFirstMembers(t *testing.T, e *Engine) {
 	}
 }
 
-// Advance alone completes the tour, and each step reports its events.
+// Advance alone completes the tour, and each step describes its subject.
 func TestTheTour(t *testing.T) {
 	conclusions := map[string]string{
 		"controller":  "A majority of the KRaft voters elected broker",
-		"partition":   "elected broker 1 from the ISR",
+		"partition":   "elected broker 1 from the in-sync replicas",
 		"coordinator": "new leader, broker 1, became the coordinator",
 		"group":       "the coordinator picked bob",
-		"idle":        "eve had none until ann left",
+		"idle":        "eve was idle until another member left. Now eve owns partition 3.",
 		"subscribe":   "audit was assigned every partition",
 		"unclean":     "An unclean election made broker 2 the leader of orders-0. The partition lost",
 	}
@@ -48,11 +55,11 @@ func TestTheTour(t *testing.T) {
 			if at := snapshot(t, e).State.Tour; at.Step != step.ID {
 				t.Fatalf("got step %q, want %q", at.Step, step.ID)
 			}
-			for now := snapshot(t, e).State.Tour; !now.Ended; {
+			for now := awaitTour(t, e); !now.Ended; {
 				what := now.Next
 				now = advance(t, e)
-				if now.Next == StartAll || len(now.Told) == 0 {
-					t.Fatalf("%s: %s: got %+v, want a completed action with events", step.ID, what, now)
+				if now.Next == StartAll || len(now.Facts) == 0 {
+					t.Fatalf("%s: %s: got %+v, want a completed action and facts", step.ID, what, now)
 				}
 			}
 			wantSaid(t, e, conclusions[step.ID])
@@ -79,12 +86,15 @@ func TestTourRecoversFromALostQuorum(t *testing.T) {
 		}
 		do(t, e, Action{Do: Kill, Broker: 4})
 		do(t, e, Action{Do: Kill, Broker: 5})
-		do(t, e, Action{Do: Advance}) // kills the third
-		time.Sleep(time.Second / 2)
-		if now := snapshot(t, e).State.Tour; !now.Waits || !strings.Contains(strings.Join(now.Told, " "), "is killed") {
+		if now := awaitTour(t, e); now.Next != "Restart broker 5" {
+			t.Errorf("got %+v, want an offer to restart a voter before the controller is killed", now)
+		}
+		do(t, e, Action{Do: Kill, Broker: 1})
+		time.Sleep(brokerSession / 2)
+		if now := snapshot(t, e).State.Tour; !now.Waits || !strings.Contains(strings.Join(now.Facts, " "), "is killed") {
 			t.Errorf("got %+v, want the tour to wait after the kill", now)
 		}
-		time.Sleep(e.actionTimeout)
+		time.Sleep(brokerSession)
 		if now := snapshot(t, e).State.Tour; now.Next != StartAll {
 			t.Fatalf("got %+v, want an offer to restart everything", now)
 		}
@@ -157,6 +167,17 @@ func TestTourShowsAStepWithoutRestarts(t *testing.T) {
 		do(t, e, Action{Do: Show, To: "group"})
 		if s := snapshot(t, e).State; s.Tour.Step != "group" || s.Brokers[2].Condition != Killed {
 			t.Errorf("got step %q and %+v, want the step group and a killed broker", s.Tour.Step, s.Brokers[2])
+		}
+	})
+}
+
+func TestTourStopsWaitingForAnEffectThatNeverComes(t *testing.T) {
+	play(t, func(t *testing.T, e *Engine) {
+		do(t, e, Action{Do: Visit, To: "group"})
+		e.groups[0].members[1].host.disconnect() // the engine still takes bob for running
+		do(t, e, Action{Do: Advance})
+		if now := awaitTour(t, e); now.Next != StartAll || now.Say != overdue.say {
+			t.Errorf("got %+v, want an offer to restart everything", now)
 		}
 	})
 }

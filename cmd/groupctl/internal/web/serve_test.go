@@ -71,3 +71,24 @@ func TestInvalidActionsAreRejected(t *testing.T) {
 		}
 	}
 }
+
+func TestUpdatesContinueOnlyWithinOneRun(t *testing.T) {
+	handler := Handler(start(t), "example.com")
+	get := func(query string) *httptest.ResponseRecorder {
+		response := httptest.NewRecorder()
+		handler.ServeHTTP(response, httptest.NewRequest("GET", "/updates?"+query, nil))
+		return response
+	}
+	run := get("").Header().Get("Run")
+	for query, want := range map[string]int{
+		"since=1&run=" + run:  204, // an engine without a producer stays at version 1
+		"since=1&run=earlier": 200,
+		"since=x&run=" + run:  200,
+	} {
+		response := get(query)
+		full := strings.Contains(response.Body.String(), `"steps"`)
+		if response.Code != want || full != (want == 200) {
+			t.Errorf("%s: got status %d and %q, want %d, and the full state with 200", query, response.Code, response.Body, want)
+		}
+	}
+}

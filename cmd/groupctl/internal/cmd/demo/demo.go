@@ -135,7 +135,9 @@ func (d *demo) step(ctx context.Context, step playground.Step) error {
 	if err := d.engine.Do(ctx, playground.Action{Do: playground.Visit, To: step.ID}); err != nil {
 		return err
 	}
-	u, err := d.await(ctx, playground.State.Settled) // a member stopped in the last step rejoins
+	u, err := d.await(ctx, func(s playground.State) bool {
+		return s.Settled() && !s.Tour.Waits // a member stopped in the last step rejoins
+	})
 	if err != nil {
 		return err
 	}
@@ -177,19 +179,21 @@ func (d *demo) step(ctx context.Context, step playground.Step) error {
 // act applies the tour's next action, and returns the state and the events once it has taken effect.
 func (d *demo) act(ctx context.Context) (playground.Update, error) {
 	before, err := d.engine.Next(ctx, 0)
-	if err == nil {
-		err = d.engine.Do(ctx, playground.Action{Do: playground.Advance})
-	}
-	if err == nil {
-		_, err = d.await(ctx, func(s playground.State) bool { return !s.Tour.Waits })
-	}
 	if err != nil {
 		return playground.Update{}, err
 	}
-	u, err := d.engine.Next(ctx, before.Version)
-	if err == nil && u.State.Tour.Next == playground.StartAll {
-		err = fmt.Errorf("%q did not have its expected effect in time", before.State.Tour.Next)
+	if err := d.engine.Do(ctx, playground.Action{Do: playground.Advance}); err != nil {
+		return playground.Update{}, err
 	}
+	after, err := d.await(ctx, func(s playground.State) bool { return !s.Tour.Waits })
+	if err != nil {
+		return playground.Update{}, err
+	}
+	if after.State.Tour.Next == playground.StartAll {
+		return playground.Update{}, fmt.Errorf("%q did not have its expected effect in time", before.State.Tour.Next)
+	}
+	u, err := d.engine.Next(ctx, before.Version)
+	u.State = after.State // the tour may be waiting again
 	return u, err
 }
 

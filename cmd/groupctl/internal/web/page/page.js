@@ -11,12 +11,31 @@ function make(tag, {data, ...properties} = {}, ...children) {
   return element;
 }
 
+// On a narrow screen the list of events is out of view, so the effects of an action also appear below its control.
+const effects = $('#effects');
+let acted = {}; // this page's last action
+function placeEffects() {
+  const member = $(`[data-member="${acted.member}"]`);
+  const group = sections.get(acted.group) ?? sections.get(acted.to); // the latter after a rename
+  const home = member ?? group ?? $('#brokers-effects');
+  if (effects.parentElement != home) home.append(effects);
+}
+
+// isEffect reports whether an event belongs below the control of the last action. The tour's card describes its own.
+function isEffect(event) {
+  if (!acted.do || ['go', 'visit', 'show'].includes(acted.do)) return false;
+  const subjects = acted.member || acted.group ? ['coordinator', 'group', 'lead'] : ['controller', 'partition', 'coordinator'];
+  return event.about == 'action' || subjects.includes(event.about);
+}
+
+function dismiss() { $('#trouble').textContent = ''; }
+
 // act sends an action to the engine, and shows the error if it is rejected.
-let explaining; // whether the last action was on a broker, so that its effects are shown below the table
 async function act(action) {
-  explaining = Boolean(action.broker);
-  $('#effects').replaceChildren();
-  $('#trouble').textContent = '';
+  acted = action;
+  effects.replaceChildren();
+  placeEffects();
+  dismiss();
   $('#trouble').textContent = await engine.act(action);
   if ($('#trouble').textContent) $('#unclean').checked = state?.unclean;
 }
@@ -85,11 +104,11 @@ function drawBrokers() {
 const lane = (group, number) => make('span', {className: 'lane', data: {glide: `${group.name} ${number}`, lane: `${group.name} ${number}`}},
   `${state.partitions[number].topic}-${number}`, make('span', {className: 'track'}), make('span', {className: 'count'}));
 
-const memberOf = group => m => make('li', {className: m.condition == 'up' ? '' : 'down'},
+const memberOf = group => m => make('li', {className: m.condition == 'up' ? '' : 'down', data: {member: m.name}},
   make('strong', {textContent: m.name}),
   make('span', {className: 'what'}, m.leader ? make('span', {className: 'badge', textContent: m.leading ? 'leader, runs Lead' : 'leader'}) : null,
     m.condition == 'up' ? null : make('span', {className: 'bad', textContent: m.condition}),
-    m.condition == 'up' && !m.partitions.length ? make('span', {className: 'quiet', textContent: 'idle'}) : null),
+    m.condition == 'up' && !m.partitions.length ? make('span', {className: 'quiet', textContent: m.idle ? 'idle' : 'joining'}) : null),
   make('span', {className: 'lanes'}, m.partitions.map(number => lane(group, number))),
   make('span', {className: 'switches'}, switches(m.condition, {member: m.name})));
 
@@ -100,7 +119,7 @@ function sectionOf(group) {
   const section = make('section', {className: 'group', ariaLabel: `Group ${name}`}, make('h2', {textContent: `Group ${name}`}),
     make('ol', {className: 'path', ariaLabel: 'How its coordinator is found'}), make('ul', {className: 'members'}),
     make('div', {className: 'row'}, make('button', {textContent: 'Add a member', onclick: () => act({do: 'add', group: name})}),
-      make('form', {className: 'row', onsubmit: event => { event.preventDefault(); act({do: 'rename', group: name, to: input.value}); }}, input, make('button', {textContent: 'Rename'})),
+      make('form', {className: 'row', onsubmit: event => { event.preventDefault(); act({do: 'rename', group: name, to: input.value.trim()}); }}, input, make('button', {textContent: 'Rename'})),
       make('label', {}, 'Assignor ', make('select', {onchange: event => act({do: 'assignor', group: name, to: event.target.value})},
         assignors.map(a => make('option', {textContent: a}))))));
   sections.set(name, section);
@@ -149,6 +168,8 @@ $('#unclean').onchange = event => act({do: 'unclean', on: event.target.checked})
 $('#prefer').onclick = () => act({do: 'prefer'});
 $('#second').onclick = () => act({do: 'group', group: ['audit', 'search', 'billing'].find(name => !state.groups.some(g => g.name == name)) ?? 'another'});
 $('#go').onclick = once({do: 'go'});
+$('#dismiss').onclick = dismiss;
+addEventListener('keydown', event => { if (event.key == 'Escape') dismiss(); });
 const wanted = () => location.hash.slice(1);
 
 // The URL only selects a step. Back, a reload or a second tab must not change the cluster.
@@ -179,10 +200,11 @@ function guide(tour) {
     $('#question').textContent = question;
     $('#cluster').prepend(shows == 'members' ? $('#groups') : $('#brokers').parentElement); // the step's subject comes first
   }
-  $('#lesson').textContent = tour.say;
+  // A screen reader announces every change of the lesson and the facts.
+  if ($('#lesson').textContent != tour.say) $('#lesson').textContent = tour.say;
   $('#go').textContent = tour.next;
   $('#go').ariaDisabled = tour.waits;
-  if ($('#told').children.length != tour.told.length || $('#told').textContent != tour.told.join('')) $('#told').replaceChildren(...tour.told.map(textContent => make('li', {textContent})));
+  if ($('#facts').textContent != tour.facts.join('')) $('#facts').replaceChildren(...tour.facts.map(textContent => make('li', {textContent})));
   const row = shows == 'coordinator' ? `group ${state.groups[0].name}` : shows;
   for (const e of document.querySelectorAll('.group, [data-row]')) e.classList.toggle('now', e.dataset.row ? e.dataset.row == row : shows == 'members');
 }
@@ -192,7 +214,7 @@ engine.updates(update => {
   state = update.state;
   if (!update.since) { // a full snapshot
     $('#events').replaceChildren();
-    $('#trouble').textContent = '';
+    dismiss();
     $('#cluster').hidden = false;
     ({steps, assignors} = update);
     if (!$('#steps').children.length) $('#steps').append(...steps.map(link));
@@ -203,11 +225,12 @@ engine.updates(update => {
     drawn = steady;
     drawBrokers();
     drawGroups();
+    placeEffects();
     $('#unclean').checked = state.unclean;
   }
   flow();
   $('#events').prepend(...update.events.map(sentence).reverse());
   while ($('#events').children.length > 50) $('#events').lastChild.remove();
-  if (explaining && update.since) $('#effects').append(...update.events.filter(e => !['group', 'lead'].includes(e.about)).map(e => make('li', {textContent: e.text})));
+  if (update.since) effects.append(...update.events.filter(isEffect).map(e => make('li', {textContent: e.text})));
   guide(state.tour);
 }, text => { $('#trouble').textContent = text; });
