@@ -46,6 +46,7 @@ func Run(c Cluster, steps ...Step) (Outcome, error) {
 func (s *simulation) resolve(step Step) (Step, error) {
 	if step.kind == crash && len(step.racks) > 0 {
 		step.omitsVoters = s.omitsVoters(step.nodes)
+		step.rackless = slices.DeleteFunc(s.before.InRack(""), func(id int32) bool { return s.brokers[id].Down || slices.Contains(step.nodes, id) })
 	}
 	named := step.nodes
 	for _, rack := range step.racks {

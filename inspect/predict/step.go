@@ -10,8 +10,9 @@ type Step struct {
 	racks      []string
 	partitions []TopicPartition
 	all        bool
-	// omitsVoters is set by resolve if racks crash, and their dedicated controllers are unknown.
+	// If racks crash, resolve notes what else may be in them: dedicated controllers, and brokers without a rack.
 	omitsVoters bool
+	rackless    []int32
 }
 
 func (s Step) takesDown() bool { return s.kind == crash || s.kind == stop }
@@ -50,7 +51,7 @@ func Stop(nodes ...int32) Step { return Step{kind: stop, nodes: nodes} }
 
 // CrashRacks is [Crash] for all brokers in the racks, as when an availability zone fails.
 // Dedicated controllers report no rack, so crash those of the racks too, with [Both] or in an earlier
-// step. Otherwise the quorum is unknown.
+// step. Otherwise the quorum is unknown. A live broker without a rack also makes the verdict [Unknown].
 func CrashRacks(racks ...string) Step { return Step{kind: crash, racks: racks} }
 
 // StopRacks is [Stop] for all brokers of the racks, at once. Dedicated controllers keep running.

@@ -27,7 +27,8 @@ type Verdict struct {
 	Offline []TopicPartition `json:"offline"`
 	// UnderMinISR lists the other partitions that would newly fall below min.insync.replicas.
 	UnderMinISR []TopicPartition `json:"underMinIsr"`
-	// Unclean lists the partitions that could lose records in an unclean election.
+	// Unclean lists the partitions that could lose records in an unclean election. That includes
+	// [RuleLastKnownLeader], unless the partition has only one replica.
 	Unclean []TopicPartition `json:"unclean"`
 	// Unreplicated lists the partitions with one replica that a [Stop] takes offline. They do not
 	// make it unsafe, because no restart can avoid that.

@@ -108,7 +108,7 @@ func TestVerdictOfRacksInTurn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantVerdict(t, "crashes", crashed.Verdict, Unknown, "rack")
+	wantVerdict(t, "crashes", crashed.Verdict, Unknown, "--clean")
 	if kept := crashed.Rounds[0].Controller.Quorum.Kept; kept != nil {
 		t.Errorf("got that the quorum is kept: %t, want nil", *kept)
 	}
@@ -117,6 +117,39 @@ func TestVerdictOfRacksInTurn(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantVerdict(t, "clean restarts", stopped.Verdict, Safe, "")
+}
+
+func TestVerdictOfABrokerWithoutARack(t *testing.T) {
+	c := threeRacks(append(slices.Clone(combinedVoters), Voter{ID: 4}, Voter{ID: 5}))
+	c.Brokers = append(c.Brokers, Broker{ID: 4}, Broker{ID: 5, Rack: "c"}, Broker{ID: 6, Down: true, Fenced: true})
+	for name, test := range map[string]struct {
+		step Step
+		want Safety
+		text string
+	}{
+		"a rack fails":          {CrashRacks("a"), Unknown, "no rack (4)"},
+		"it fails with a rack":  {Both(CrashRacks("a"), Crash(4)), Safe, ""},
+		"a rack's brokers stop": {StopRacks("a"), Safe, ""},
+	} {
+		r, err := Roll(c, test.step)
+		if err != nil {
+			t.Fatal(err)
+		}
+		wantVerdict(t, name, r.Verdict, test.want, test.text)
+	}
+}
+
+func TestVerdictOfACrashedLastLeader(t *testing.T) {
+	for replicas, want := range map[int]Safety{1: Safe, 3: Unsafe} {
+		one := []int32{1}
+		c := threeRacks(dedicatedVoters, Partition{Topic: "a", Replicas: []int32{1, 2, 3}[:replicas], Leader: NoLeader, ELR: one, LastKnownELR: one, MinISR: 1})
+		c.ELR = true
+		c.Brokers[0] = Broker{ID: 1, Down: true, Fenced: true}
+		o, err := Run(c, Return(1))
+		if err != nil || o.Partitions[0].Reason != RuleLastKnownLeader || o.Verdict.Safety != want {
+			t.Errorf("%d replicas: got %v, %+v, %v; want the last known leader and %s", replicas, err, o.Partitions, o.Verdict, want)
+		}
+	}
 }
 
 // The verdict must name whatever the outcomes of the single steps show.

@@ -72,7 +72,7 @@ var planFaults = map[string]planFault{
 	},
 	"startup": func(t *testing.T, l *planLab, node int32) func(context.Context) error {
 		onNodes(t, l.c.Kill, node)
-		go l.c.Restart(t.Context(), node) //nolint:errcheck // its wait fails once a plan stops another node
+		go l.c.Restart(t.Context(), node) // its wait fails once a plan stops another node
 		harness.Eventually(t, "the node runs", func() (bool, string) {
 			_, err := l.c.Exec(t.Context(), node, "sh", "-c", ":")
 			return err == nil, fmt.Sprint(err)
