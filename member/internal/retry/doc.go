@@ -7,6 +7,10 @@
 // topic whose configs would discard the records, and subscribes the member to other
 // retry topics in which the group has pending retries.
 //
+// For a dead-letter record that is too large, the Writer tries the highest compression, then omits the error text, and
+// finally all added headers, with a warning because groupctl cannot replay it. If a topic's leader hangs, a write waits
+// until Kafka has elected another, and usually up to 20 s longer.
+//
 // The package decides nothing about failures. The caller chooses what to write and
 // how often to try, and counts a record as handled only after a successful write.
 // Names and headers are stored formats, shared with Spring Kafka and groupctl.
