@@ -37,7 +37,7 @@ var known = []difference{
 	{
 		sentence: oneAttemptMovesMore,
 		programs: "style=.*-each one-attempt=true fault=quota",
-		largest:  measurements{moved: 2600, deadLettered: 1300, skipped: 1300},
+		largest:  measurements{moved: 3200, deadLettered: 3200, skipped: 3200}, // a plain Each drops nearly all
 	},
 	{
 		sentence:   oneAttemptMovesMore, // the cause is the same: the failure of several records has no backoff
