@@ -106,7 +106,7 @@ func TestOnlyUncommittedPartitionsWeighTheWholeLog(t *testing.T) {
 }
 
 func TestRetryTopicsOfTheGroupGetTheirSource(t *testing.T) {
-	for name, want := range map[string]string{"orders-2": "", "orders-billing-retry-10000": "orders", "orders-retry-0": "orders", "orders-audit-retry-10000": "", "clicks-billing-retry-10000": ""} {
+	for name, want := range map[string]string{"orders-2": "", "orders-billing-retry-10000": "orders", "orders-retry-0": "", "orders-audit-retry-10000": "", "clicks-billing-retry-10000": ""} {
 		topics := []assign.Topic{{Name: name}, {Name: "orders"}}
 		markRetryTopics(topics, "billing")
 		if got := topics[0].Source; got != want {

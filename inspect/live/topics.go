@@ -132,7 +132,9 @@ func markRetryTopics(topics []assign.Topic, group string) {
 		names = append(names, t.Name)
 	}
 	for i, name := range names {
-		topics[i].Source, _ = memberbytes.RetrySource(name, group, names)
+		if source, isOwn := memberbytes.RetrySource(name, group, names); isOwn { // as a leader without RetrySuffix does
+			topics[i].Source = source
+		}
 	}
 }
 
