@@ -65,6 +65,15 @@ func Closed(c <-chan struct{}) bool {
 	}
 }
 
+// AwaitClosed waits until c is closed or ctx is canceled, and reports whether c is closed. Nothing may be sent on c.
+func AwaitClosed(ctx context.Context, c <-chan struct{}) bool {
+	select {
+	case <-c:
+	case <-ctx.Done():
+	}
+	return Closed(c)
+}
+
 // Backoff returns the delay after a failed attempt, counted from 1. It doubles from 100 ms to 10 s,
 // with ±20% jitter.
 func Backoff(attempt int) time.Duration {
