@@ -35,17 +35,7 @@ func (g *pollGate) next(parent context.Context) context.Context {
 // queued is called when the records of the last poll are queued.
 func (g *pollGate) queued() { g.polling.Unlock() }
 
-// close is called after the last poll.
-func (g *pollGate) close() {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.cancel != nil {
-		g.cancel()
-	}
-	g.ctx, g.cancel = nil, nil
-}
-
-// interrupt cancels the poll in flight.
+// interrupt cancels the poll in flight. It is also called after the last poll, so that next uses its new parent.
 func (g *pollGate) interrupt() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
