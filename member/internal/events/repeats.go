@@ -96,14 +96,9 @@ type repeats struct {
 }
 
 type messageHistory struct {
-	logged      []loggedCause
+	logged      map[string]time.Time // when, by cause
 	omitted     int
 	lastOmitted handledRecord
-}
-
-type loggedCause struct {
-	cause string
-	at    time.Time
 }
 
 // A handledRecord is a record, and the handler that has its other attributes.
@@ -119,18 +114,19 @@ func (r *repeats) admit(next handledRecord) (omitted int, admitted bool) {
 	defer r.mu.Unlock()
 	h := r.byMessage[next.record.Message]
 	if h == nil {
-		h = new(messageHistory)
+		h = &messageHistory{logged: make(map[string]time.Time)}
 		r.byMessage[next.record.Message] = h
 	}
-	h.logged = slices.DeleteFunc(h.logged, func(l loggedCause) bool { return time.Since(l.at) >= repeatAfter })
-	isRepeat := slices.ContainsFunc(h.logged, func(l loggedCause) bool { return l.cause == cause })
+	maps.DeleteFunc(h.logged, func(_ string, at time.Time) bool { return time.Since(at) >= repeatAfter })
+	_, isRepeat := h.logged[cause]
 	if isRepeat || len(h.logged) >= maxCauses {
 		h.omitted++
 		h.lastOmitted = next
 		return 0, false
 	}
 	omitted = h.omitted
-	*h = messageHistory{logged: append(h.logged, loggedCause{cause, time.Now()})}
+	*h = messageHistory{logged: h.logged}
+	h.logged[cause] = time.Now()
 	return omitted, true
 }
 

@@ -1,6 +1,9 @@
 package replan
 
-import "time"
+import (
+	"sort"
+	"time"
+)
 
 // samplesPerDelay limits the history of a retry topic, whose delay may be days.
 const samplesPerDelay = 32
@@ -27,11 +30,8 @@ func (h history) add(s sample, delay time.Duration) history {
 
 // before returns the index of the last sample that is not after t, or -1.
 func (h history) before(t time.Time) int {
-	i := len(h) - 1
-	for i >= 0 && h[i].at.After(t) {
-		i--
-	}
-	return i
+	firstAfter := sort.Search(len(h), func(i int) bool { return h[i].at.After(t) })
+	return firstAfter - 1
 }
 
 // window returns an offset before which all records were written at least lagWindow before t, and the number of
