@@ -37,3 +37,16 @@ func TestLagSpreadPrecedesTheAdvice(t *testing.T) {
 		}
 	}
 }
+
+func TestLagSpreadCountsPartitionsWithoutAnOwner(t *testing.T) {
+	a := member("a-1", 0)
+	h := new(history)
+	h.polls = []Observation{polled(30, "Stable", a)}
+	h.backlogs = []Observation{
+		{Backlog: &Backlog{Topic: "orders", Owner: &a.MemberRef, Lag: 3}},
+		{Backlog: &Backlog{Topic: "orders", Partition: 1, Lag: 147}},
+	}
+	if got := lagSpreadOf(h).clauses(); len(got) != 1 || !strings.Contains(got[0], "holds 2% of the lag") {
+		t.Errorf("got %q, want a share of 2%%", got)
+	}
+}
