@@ -40,4 +40,4 @@ func (g *guess) accept() { g.state = guessAccepted }
 func (g *guess) isHeld() bool { return g.exists && g.state == guessHeld }
 
 // needsMark reports whether a commit must say that its offset is a guess.
-func (g *guess) needsMark() bool { return g.exists && g.state != guessAccepted }
+func (g *guess) needsMark() bool { return g.isHeld() || (g.exists && g.state == guessMarked) }
