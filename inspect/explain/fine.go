@@ -15,6 +15,8 @@ func describeHealthy(h *history, ordinary *finding, routine []*rebalance, depart
 		poll := h.polls[n-1]
 		state = poll.Look.State
 		verdict.addEvidence(poll.At, SourcePoll, fmt.Sprintf("the group is %s, with %s", state, countNoun(len(poll.Look.Members), "member")))
+	} else if h.endsWithoutMembers() {
+		state = "Empty"
 	}
 	f := outcomesOf(h, routine, departures)
 	for _, r := range routine {
@@ -71,9 +73,15 @@ func describeHealthy(h *history, ordinary *finding, routine []*rebalance, depart
 		if h.isLogged || h.isReported {
 			polled = h.all[len(h.all)-1].At.Sub(h.all[0].At)
 		}
+		if len(h.polls) == 0 { // a past period, whose last generation may be much older
+			polled = h.period.To.Sub(h.period.From)
+		}
 		verdict.Says = fmt.Sprintf("The group did not rebalance in %s.", about.Duration(polled))
 	default:
 		summarize(h, f, verdict)
+		if h.hidesRebalances() {
+			verdict.Says += " Further rebalances may be missing."
+		}
 	}
 	if verdict.Cause == Fine {
 		citeRestarts(h, verdict)
@@ -84,6 +92,16 @@ func describeHealthy(h *history, ordinary *finding, routine []*rebalance, depart
 		verdict.Says += " It was still rebalancing at the end."
 		verdict.Do = h.advise(adviceWatch)
 	}
+}
+
+// endsWithoutMembers reports whether the group's last record has no members.
+func (h *history) endsWithoutMembers() bool {
+	for _, o := range slices.Backward(h.all) {
+		if o.Record != nil {
+			return len(o.Record.Members) == 0
+		}
+	}
+	return false
 }
 
 // maxOrdinary is how many ordinary rebalances need no explanation.

@@ -2,6 +2,7 @@ package explain
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -57,5 +58,44 @@ func TestPeriodEndsWithAnEmptyGroup(t *testing.T) {
 	d := DiagnosePeriod("g", seen, Limits{}, Period{Span: Span{at(0), at(600)}})
 	if d.Verdicts[0].Cause != Empty || d.Rebalances != 1 {
 		t.Errorf("got %d rebalances and %+v, want 1 and an empty group", d.Rebalances, d.Verdicts)
+	}
+}
+
+func TestPeriodWithoutPollsUsesTheLastRecord(t *testing.T) {
+	hour := Period{Span: Span{at(0), at(3600)}, Seen: []Span{{at(0), at(3600)}}}
+	for want, last := range map[string]Observation{
+		"The group did not rebalance in 1h": logged(-90000, 5, member("a-1", 0)),
+		"The group has no members.":         logged(-90000, 5),
+	} {
+		if got := DiagnosePeriod("g", []Observation{last}, Limits{}, hour).Verdicts[0].Says; !strings.HasPrefix(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestPeriodWithAGapSaysThatRebalancesAreMissing(t *testing.T) {
+	a, b := member("a-1", 0), member("b-1", 1)
+	seen := []Observation{logged(-10, 1, a), logged(590, 34, a, b), polled(595, "Stable", a, b), polled(600, "Stable", a, b)}
+	period := Period{Span: Span{at(0), at(600)}, Seen: []Span{{at(0), at(600)}}}
+	if got := DiagnosePeriod("g", seen, Limits{}, period).Verdicts[0].Says; !strings.Contains(got, "may be missing") {
+		t.Errorf("got %q, want it to say that rebalances may be missing", got)
+	}
+}
+
+func TestPeriodThatHidesADepartureAllowsForAHold(t *testing.T) {
+	b := member("b-1", 1)
+	unowned := checked(CheckOwners, CheckFailed, 0)
+	unowned.Check.Sure = Possible
+	backlog := waiting(func(b *Backlog) {
+		b.Owner = nil
+		b.Stalled = false
+	})
+	period := Period{Span: Span{at(0), at(600)}, Seen: []Span{{at(0), at(600)}}}
+	for survivorAt, want := range map[float64]Sureness{540: Possible, 60: Likely} {
+		seen := []Observation{logged(survivorAt, 9, b), polled(595, "Stable", b), polled(600, "Stable", b), unowned, backlog}
+		verdicts := DiagnosePeriod("g", seen, Limits{}, period).Verdicts
+		if !slices.ContainsFunc(verdicts, func(v Verdict) bool { return v.Cause == UnownedPartitions && v.Sure == want }) {
+			t.Errorf("with a generation at %v s: got %+v, want unowned partitions (%s)", survivorAt, verdicts, want)
+		}
 	}
 }
