@@ -40,7 +40,7 @@ func TestLagSpreadPrecedesTheAdvice(t *testing.T) {
 
 func TestLagSpreadCountsPartitionsWithoutAnOwner(t *testing.T) {
 	a := member("a-1", 0)
-	h := new(history)
+	h := &history{observations: new(observations)}
 	h.polls = []Observation{polled(30, "Stable", a)}
 	h.backlogs = []Observation{
 		{Backlog: &Backlog{Topic: "orders", Owner: &a.MemberRef, Lag: 3}},
