@@ -21,10 +21,7 @@ func clientCommitHasNoEffect(t *testing.T, c *cluster.Cluster, protocol member.G
 	const records = 1000
 	topic, group := harness.NewTopic(t, c, 1), harness.UniqueName(t, "group")
 	harness.Produce(t, c, topic, records)
-	onProtocol := func(cfg *member.Config) {
-		cfg.GroupProtocol = protocol
-		cfg.DrainTimeout = 100 * time.Millisecond
-	}
+	onProtocol := func(cfg *member.Config) { cfg.GroupProtocol = protocol }
 	b := harness.NewRecordLog()
 	ported := harness.StartHandler(t, c, group, topic, "ported", onProtocol, func(ctx context.Context, r *kgo.Record) error {
 		if r.Offset > 0 {
