@@ -55,7 +55,16 @@ func (s *scene) produceWith(record *kgo.Record, transactional bool, opts ...kgo.
 
 func (s *scene) openTransaction() *kgo.Client {
 	s.cfg.Client = append(s.cfg.Client, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
-	return s.produceWith(&kgo.Record{Topic: "t"}, true, kgo.TransactionalID("tx"), kgo.TransactionTimeout(15*time.Minute))
+	// A hanging transaction outlasts the brokers' default limit of 15 minutes.
+	raise := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	raise.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeBroker,
+		Configs:      []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "transaction.max.timeout.ms", Value: new("3600000")}},
+	}}
+	if _, err := raise.RequestWith(s.t.Context(), s.produceWith(&kgo.Record{Topic: "t"}, false)); err != nil {
+		s.t.Fatal(err)
+	}
+	return s.produceWith(&kgo.Record{Topic: "t"}, true, kgo.TransactionalID("tx"), kgo.TransactionTimeout(time.Hour))
 }
 
 func (s *scene) fail(key kmsg.Key, err *kerr.Error) {
