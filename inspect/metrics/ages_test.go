@@ -1,12 +1,14 @@
 package metrics_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect/metrics"
@@ -88,6 +90,57 @@ func TestAgesOfExcludedGroupsAreNotRead(t *testing.T) {
 		time.Sleep(time.Minute)
 		if left := scrape(t, exporter)[`groupkit_left_out{what="excluded"}`]; left != 1 || fetches.Hits() > 0 {
 			t.Errorf("got %v excluded groups and %d fetches, want 1 and none", left, fetches.Hits())
+		}
+	})
+}
+
+func TestAgesAreDroppedWhenTheLagRefutesThem(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newFake(t)
+		produce(t, fake, 5)
+		commit(t, fake, "rewound", 5)
+		commit(t, fake, "caught-up", 1)
+		time.Sleep(time.Hour)
+		exporter := start(t, fake.NewClient(t), metrics.Options{})
+		time.Sleep(50 * time.Second)
+		fake.ControlKey(kmsg.Fetch.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			fake.KeepControl()
+			return nil, nil, req.(*kmsg.FetchRequest).Topics[0].Topic == "orders" // no response
+		})
+		commit(t, fake, "rewound", 0)
+		commit(t, fake, "caught-up", 5)
+		all := await(t, exporter, `groupkit_group_lag{group="rewound"}`, 5)
+		absent(t, exporter, all, `groupkit_group_age_seconds{group="rewound"}`)
+		if age, found := all[`groupkit_group_age_seconds{group="caught-up"}`]; !found || age != 0 {
+			t.Errorf("got the age %v (found: %t) without any lag, want 0", age, found)
+		}
+	})
+}
+
+func TestAgesOfManyGroupsInOnePartitionShareFetches(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		const groups = 70
+		fake := newFake(t)
+		producer := fake.NewClient(t, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
+		var end int64
+		advance := func() {
+			for group := range groups {
+				if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: make([]byte, 16_000)}).FirstErr(); err != nil {
+					t.Fatal(err)
+				}
+				commit(t, fake, fmt.Sprint("group-", group), end)
+				end++
+			}
+		}
+		advance()
+		exporter := start(t, fake.NewClient(t), metrics.Options{})
+		for range 5 {
+			time.Sleep(30 * time.Second)
+			advance()
+		}
+		text := string(exporter.Text())
+		if ages := strings.Count(text, "\ngroupkit_group_age_seconds{"); ages != groups || scrape(t, exporter)[`groupkit_look_problems{part="age",reason="TIMEOUT"}`] > 0 {
+			t.Errorf("got %d ages, want %d without a timeout", ages, groups)
 		}
 	})
 }
