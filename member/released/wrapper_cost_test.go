@@ -97,7 +97,7 @@ func TestWrapperCostBlamesNoRecordForASlowdown(t *testing.T) {
 		cfg := member.Config{Attempts: 1, OnFailure: always(member.DeadLetter)}
 		w.start(cfg, withTimeout(10*time.Second, w.withCheckpoint(500*time.Millisecond, each)))
 		time.Sleep(6 * time.Minute)
-		w.want(outcome{committed: 10_000, saved: 10_000, maxRepeats: 1600})
+		w.want(outcome{committed: 10_000, saved: 10_000, maxRepeats: 500})
 	})
 }
 

@@ -63,7 +63,7 @@ func (t *task) shrink(result attemptResult) bool {
 	if !result.located || result.overran {
 		p.sizer.ceiling.halve(size)
 	}
-	p.sizer.wrapped.fail(result.repeats)
+	p.sizer.wrapped.fail(result)
 	p.notify()
 	return false
 }
