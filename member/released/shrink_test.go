@@ -2,6 +2,7 @@ package released
 
 import (
 	"context"
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -90,6 +91,20 @@ func TestShrinkingPassesASizeLimit(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestShrinkingPassesASizeLimitWithEndlessAttempts(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(3000)
+		w.start(member.Config{Attempts: math.MaxInt}, func(ctx context.Context, records []*kgo.Record) error {
+			if len(records) > 100 {
+				return errDown
+			}
+			return w.save(ctx, time.Millisecond, records...)
+		})
+		w.wantAllSavedAfter(10 * time.Minute)
+		w.wantInOrder(1)
+	})
 }
 
 // After it has rejected a batch, the store fails any write for 20 ms.

@@ -5,9 +5,13 @@ import (
 	"github.com/groupkit/groupkit/member/internal/monitor"
 )
 
-// batchFailures is how often a batch handler's call fails as it is before each probe, even with fewer attempts. Most
-// failures pass by themselves, and smaller calls cost more requests.
-const batchFailures = 5
+const (
+	// batchFailures is how often a batch handler's call fails as it is before each probe, even with fewer attempts. Most
+	// failures pass by themselves, and smaller calls cost more requests.
+	batchFailures = 5
+	// batchAttempts is how many attempts a batch gets as it is, because a huge Config.Attempts means "forever".
+	batchAttempts = 20
+)
 
 // mayBeTooMany reports whether smaller calls are to follow a failure; see the package comment.
 func (t *task) mayBeTooMany(result attemptResult) bool {
@@ -27,7 +31,7 @@ func (t *task) mayBeTooMany(result attemptResult) bool {
 	isUnowned := result.failed != nil && result.failed.kind == unownedOutput
 	hasOwnRule := t.searching || result.suspect != noSuspect || isUnowned
 	isRetried := t.failures > t.attempts // as OnFailure has decided
-	keepsFailing := isRetried && t.isProbeDelayed()
+	keepsFailing := (isRetried || t.attempts >= batchAttempts) && t.isProbeDelayed()
 	doubtsSize := p.sizer.wraps || keepsFailing || p.sizer.ceiling.isSet()
 	return doubtsSize && result.blame == blameRecords && !hasOwnRule
 }
