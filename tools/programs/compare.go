@@ -33,6 +33,7 @@ const (
 type series struct {
 	version version
 	seed    int
+	flags   []string // of TestProgram
 	traits  []string
 	runs    []measurements
 	cpu     []time.Duration // of each run
@@ -41,7 +42,7 @@ type series struct {
 
 func (s *series) extend(n int) error {
 	for len(s.runs) < n && s.err == nil {
-		r, err := s.version.run(s.seed, len(s.runs))
+		r, err := s.version.run(s.seed, len(s.runs), s.flags...)
 		s.err = err
 		if err == nil {
 			s.traits = r.Traits
@@ -72,13 +73,15 @@ func (s *series) describe(name measureName) string {
 
 type comparison struct {
 	subject, release *series
+	plain            *series // the program with a plain Each, on the release; it runs only if a known difference refers to it
 }
 
 // compare runs a program with both versions until their difference is confirmed or gone.
 func compare(seed int, subject, release version) comparison {
 	c := comparison{subject: &series{version: subject, seed: seed}, release: &series{version: release, seed: seed}}
+	c.plain = &series{version: release, seed: seed, flags: []string{"-plain"}}
 	runsNeeded := map[verdict]int{worse: runsToFail, knownWorse: runsToCount, better: runsToCount}
-	for n := 1; c.subject.extend(n) == nil && c.release.extend(n) == nil; n++ {
+	for n := 1; c.extend(n) == nil; n++ {
 		needed := runsNeeded[c.verdict()]
 		if c.hasCPUGrown() {
 			needed = max(needed, runsToCount)
@@ -90,6 +93,18 @@ func compare(seed int, subject, release version) comparison {
 	return c
 }
 
+func (c comparison) extend(n int) error {
+	if err := c.subject.extend(n); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(known, func(d difference) bool { return d.likePlainEach && d.covers(c.subject.traits) }) {
+		if err := c.plain.extend(n); err != nil {
+			return err
+		}
+	}
+	return c.release.extend(n)
+}
+
 func (c comparison) hasCPUGrown() bool {
 	if c.err() != nil {
 		return false
@@ -98,7 +113,7 @@ func (c comparison) hasCPUGrown() bool {
 }
 
 // err returns the error of the run that ended the comparison, if any.
-func (c comparison) err() error { return cmp.Or(c.subject.err, c.release.err) }
+func (c comparison) err() error { return cmp.Or(c.subject.err, c.plain.err, c.release.err) }
 
 func (c comparison) verdict() verdict {
 	if c.isFixed() {
@@ -131,7 +146,8 @@ func (c comparison) isUnknown(name measureName) bool {
 	now, before := slices.Min(c.subject.values(name)), slices.Max(c.release.values(name))
 	return !slices.ContainsFunc(known, func(d difference) bool {
 		isWithinFactor := name == wait && now <= d.waitFactor*before
-		isWithinBounds := now-before <= d.largest[name] || isWithinFactor
+		isLikePlain := d.likePlainEach && !slices.Contains(worseMeasures(c.subject.runs, c.plain.runs), name)
+		isWithinBounds := now-before <= d.largest[name] || isWithinFactor || isLikePlain
 		return isWithinBounds && d.covers(c.subject.traits)
 	})
 }

@@ -2,13 +2,14 @@ package main
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 )
 
 // scripted returns a version whose runs have the given results in turn. A nil result fails.
 func scripted(name string, runs ...measurements) version {
-	return version{name: name, run: func(_, repeat int) (result, error) {
+	return version{name: name, run: func(_, repeat int, _ ...string) (result, error) {
 		run := runs[repeat%len(runs)]
 		if run == nil {
 			return result{}, errors.New("a row was lost")
@@ -47,7 +48,7 @@ func TestComparisonCountsOnlyDifferencesThatRepeat(t *testing.T) {
 
 func TestComparisonPrintsCPUTimeThatHasGrown(t *testing.T) {
 	taking := func(name string, seconds ...time.Duration) version {
-		return version{name: name, run: func(_, repeat int) (result, error) {
+		return version{name: name, run: func(_, repeat int, _ ...string) (result, error) {
 			return result{cpu: seconds[repeat] * time.Second}, nil
 		}}
 	}
@@ -94,6 +95,24 @@ func TestKnownDifferenceCoversOnlyWhatItNames(t *testing.T) {
 		compared := compare(1, scripted(checkout, c.checkout), scripted("old", c.release))
 		if got := compared.verdict(); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestKnownDifferenceIsBoundedByAPlainEach(t *testing.T) {
+	listed := known
+	t.Cleanup(func() { known = listed })
+	known = []difference{{programs: "style=sink", likePlainEach: true}}
+	release := version{name: "old", run: func(_, _ int, flags ...string) (result, error) {
+		if slices.Contains(flags, "-plain") {
+			return result{Measures: measurements{skipped: 100}}, nil
+		}
+		return result{Measures: measurements{skipped: 5}}, nil
+	}}
+	for records, want := range map[int]verdict{5: same, 100: knownWorse, 101: worse} {
+		compared := compare(1, scripted(checkout, measurements{skipped: records}), release)
+		if got := compared.verdict(); got != want {
+			t.Errorf("%d skipped records: got %q, want %q", records, got, want)
 		}
 	}
 }

@@ -25,33 +25,33 @@ var known = []difference{
 	{
 		sentence:   costlyWrapperRepeats,
 		programs:   "style=(checkpointed|flushed|summarized)-each " + frequentErrors,
-		largest:    measurements{duplicates: 2000},
+		largest:    measurements{duplicates: 8000}, // twice per record
 		waitFactor: 3,
 	},
 	{
 		sentence:   costlyWrapperRepeats,
 		programs:   "stateful=true style=(produce|.*each) " + frequentErrors,
-		largest:    measurements{duplicates: 2000},
+		largest:    measurements{duplicates: 8000}, // twice per record
 		waitFactor: 3,
 	},
 	{
-		sentence: oneAttemptMovesMore,
-		programs: "style=.*-each one-attempt=true fault=quota",
-		largest:  measurements{moved: 3200, deadLettered: 3200, skipped: 3200}, // a plain Each drops nearly all
+		sentence:      oneAttemptMovesMore,
+		programs:      "style=.*-each one-attempt=true " + failingDestination,
+		likePlainEach: true,
 	},
 	{
-		sentence:   oneAttemptMovesMore, // the cause is the same: the failure of several records has no backoff
-		programs:   "style=.*-each one-attempt=true fault=(flaky|outage|shard-down)",
-		largest:    measurements{moved: 1700, deadLettered: 1300, skipped: 1300},
-		waitFactor: 2,
+		sentence:      oneAttemptMovesMore,
+		programs:      "stateful=true style=(produce|each) one-attempt=true " + failingDestination,
+		likePlainEach: true,
 	},
 }
 
 // Sentences and programs that several differences share.
 const (
 	costlyWrapperRepeats = "While errors are frequent, it can repeat more records or restart more often, and wait up to three times as long"
-	oneAttemptMovesMore  = "While the destination fails, as under a rate limit, more records reach a retry topic or `OnFailure`, as with a plain `Each`"
+	oneAttemptMovesMore  = "While the destination fails, as under a rate limit or in an outage, more records reach a retry topic or `OnFailure`, as with a plain `Each`"
 	frequentErrors       = "fault=(.*-rows|bad-run|flaky|quota)"
+	failingDestination   = "fault=(quota|flaky|outage|shard-down)"
 )
 
 // A difference is an intended change that makes some programs worse off, or fixes programs that the release fails.
@@ -62,6 +62,9 @@ type difference struct {
 
 	// waitFactor is how many times as long the wait may be.
 	waitFactor int
+
+	// likePlainEach allows any measure to be as bad as that of the same program with a plain Each.
+	likePlainEach bool
 
 	// releaseFails allows the release to fail these programs, as by losing records. The checkout must pass them.
 	releaseFails bool

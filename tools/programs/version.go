@@ -23,7 +23,7 @@ const (
 // A version is the programs, built against a release or the checkout.
 type version struct {
 	name string
-	run  func(seed, repeat int) (result, error)
+	run  func(seed, repeat int, flags ...string) (result, error)
 }
 
 // A result is the output of one run.
@@ -53,7 +53,9 @@ func build(ctx context.Context, root, scratch, name string) (version, error) {
 	}
 	fmt.Printf("%s uses franz-go %s\n", name, franzGo)
 
-	run := func(seed, repeat int) (result, error) { return runProgram(ctx, binary, seed, repeat) }
+	run := func(seed, repeat int, flags ...string) (result, error) {
+		return runProgram(ctx, binary, seed, repeat, flags)
+	}
 	return version{name: name, run: run}, nil
 }
 
@@ -76,8 +78,9 @@ func franzGoOf(ctx context.Context, dir string) (string, error) {
 	return string(bytes.TrimSpace(output)), err
 }
 
-func runProgram(ctx context.Context, binary string, seed, repeat int) (result, error) {
+func runProgram(ctx context.Context, binary string, seed, repeat int, flags []string) (result, error) {
 	cmd := exec.CommandContext(ctx, binary, "-test.run=^TestProgram$", "-test.cpu=1", "-test.timeout=5m", "-seed", strconv.Itoa(seed), "-repeat", strconv.Itoa(repeat))
+	cmd.Args = append(cmd.Args, flags...)
 	output, err := outputOf(cmd)
 	if err != nil {
 		return result{}, err
