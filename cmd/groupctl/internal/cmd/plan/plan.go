@@ -61,8 +61,9 @@ An invalid line produces a result with an "error" field; processing continues, a
 the exit code is 1.
 
 --pin prefers a static member, or members with a label, for some partitions. For example,
---pin orders=label:tier=gold keeps all of orders on members labeled tier=gold, and
---pin orders:0,2-5=instance:worker-a keeps those five partitions on worker-a.
+--pin orders=label:tier=gold prefers members labeled tier=gold for all of orders, and
+--pin orders:0,2-5=instance:worker-a prefers worker-a for those five partitions. If no such
+member can take a partition, another member gets it, and the pin counts as unmet.
 
 Assignors:
 ` + strings.Join(offline.Assignors(), ", ") + `.
