@@ -55,7 +55,10 @@
 //
 // # Order of the verdicts
 //
-// An ongoing fault precedes faults that ended over a minute ago. If a partition is stalled and its
+// An ongoing fault precedes faults that ended over a minute ago. [UnownedPartitions] says when
+// a partition without an owner counts as ongoing.
+//
+// If a partition is stalled and its
 // owners keep crashing or being evicted, [Stalled] precedes [LeavesRepeatedly], [SlowToRejoin],
 // [SessionExpired], [RollingRestart], [FallingBehind] and [Unexplained], even if they are more
 // certain. A single record can cause them all, by crashing each owner or by outlasting
