@@ -67,8 +67,8 @@ var (
 var ErrCommitBypassed = session.ErrBypassed
 
 // ErrVeto is the error that [HooksConfig.OnPlan] returns to reject the proposed
-// assignment. Members then keep their partitions, and each unowned partition
-// goes to the subscriber that has the fewest partitions.
+// assignment. Members then keep their partitions, and unowned partitions are
+// assigned as in a fallback; see "Fallback" in docs/library/assignors.md.
 //
 // The leader does not trigger another rebalance to try again.
 var ErrVeto = planner.ErrVeto

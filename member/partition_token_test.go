@@ -30,7 +30,8 @@ func (r *fencedRow) Handle(_ context.Context, records []*kgo.Record) error {
 
 func (r *fencedRow) Close(context.Context, error) error { return nil }
 
-// A store keeps the highest fencing token and rejects lower ones, so that a former leader cannot write.
+// Compare orders the tokens of successive terms. To protect a store, claim the job as FencingToken describes:
+// a store that only compares tokens, as here, rejects a new leader whose token has fallen.
 func ExampleFencingToken() {
 	var highest member.FencingToken
 	write := func(f member.FencingToken, what string) {
