@@ -32,7 +32,7 @@ func (r *fencedRow) Close(context.Context, error) error { return nil }
 
 // Compare orders the tokens of successive terms. To protect a store, claim the job as FencingToken describes:
 // a store that only compares tokens, as here, rejects a new leader whose token has fallen.
-func ExampleFencingToken() {
+func ExampleFencingToken_Compare() {
 	var highest member.FencingToken
 	write := func(f member.FencingToken, what string) {
 		if f.Compare(highest) < 0 {
