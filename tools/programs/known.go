@@ -36,12 +36,12 @@ var known = []difference{
 	},
 	{
 		sentence:      oneAttemptMovesMore,
-		programs:      "style=.*-each one-attempt=true " + failingDestination,
+		programs:      "style=.*-each one-attempt=true",
 		likePlainEach: true,
 	},
 	{
 		sentence:      oneAttemptMovesMore,
-		programs:      "stateful=true style=(produce|each) one-attempt=true " + failingDestination,
+		programs:      "stateful=true style=(produce|each) one-attempt=true",
 		likePlainEach: true,
 	},
 }
@@ -49,9 +49,8 @@ var known = []difference{
 // Sentences and programs that several differences share.
 const (
 	costlyWrapperRepeats = "While errors are frequent, it can repeat more records or restart more often, and wait up to three times as long"
-	oneAttemptMovesMore  = "While the destination fails, as under a rate limit or in an outage, more records reach a retry topic or `OnFailure`, as with a plain `Each`"
+	oneAttemptMovesMore  = "A failed record reaches a retry topic or `OnFailure` as soon as with a plain `Each`, so more records do under a rate limit or in an outage"
 	frequentErrors       = "fault=(.*-rows|bad-run|flaky|quota)"
-	failingDestination   = "fault=(quota|flaky|outage|shard-down)"
 )
 
 // A difference is an intended change that makes some programs worse off, or fixes programs that the release fails.
