@@ -168,7 +168,7 @@ func (g *requiringGroup) await(partitions int, isStarved bool) {
 		for _, p := range g.processes {
 			health := p.Health()
 			owned += health.Owned
-			reported = reported || health.Ready() && health.Err != nil && strings.Contains(health.Err.Error(), "no member may take")
+			reported = reported || health.Ready() && health.Err != nil && strings.Contains(health.Err.Error(), "cannot assign")
 		}
 		return owned == partitions && reported == isStarved, fmt.Sprint(owned, " and ", reported)
 	})

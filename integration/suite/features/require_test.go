@@ -63,7 +63,7 @@ func TestRequireThroughASchedulersLife(t *testing.T) {
 	s.restart(1, withRule)
 	readSettled(t, in, s.group, 2, tenants)
 	s.awaitReport(true)
-	if !strings.Contains(s.log.String(), "no member may take 2 of the group's partitions") {
+	if !strings.Contains(s.log.String(), "cannot assign 2 of the group's partitions") {
 		t.Errorf("got the log %q, want a warning about 2 partitions", &s.log)
 	}
 
