@@ -102,9 +102,31 @@ func TestShrinkingPassesASizeLimitWithEndlessAttempts(t *testing.T) {
 			}
 			return w.save(ctx, time.Millisecond, records...)
 		})
-		w.wantAllSavedAfter(10 * time.Minute)
+		w.wantAllSavedAfter(20 * time.Minute)
 		w.wantInOrder(1)
 	})
+}
+
+// The store permits one request per second, and so only those in step with the backoff.
+func TestShrinkingPassesASizeLimitBehindARateLimit(t *testing.T) {
+	for _, backoff := range []time.Duration{100, 200, 250, 500} {
+		run(t, 1, func(w *world) {
+			w.produce(1000)
+			var last time.Time
+			cfg := member.Config{BatchWait: time.Second, Backoff: func(int) time.Duration { return backoff * time.Millisecond }}
+			w.start(cfg, func(ctx context.Context, records []*kgo.Record) error {
+				if time.Since(last) < time.Second {
+					return member.Unavailable(errDown)
+				}
+				last = time.Now()
+				if len(records) > 100 {
+					return errDown
+				}
+				return w.save(ctx, time.Millisecond, records...)
+			})
+			w.wantAllSavedAfter(2 * time.Minute)
+		})
+	}
 }
 
 // After it has rejected a batch, the store fails any write for 20 ms.
@@ -181,11 +203,11 @@ func TestShrinkingSparesABatchThatIsUnavailableOrHasAttemptsLeft(t *testing.T) {
 	for name, c := range map[string]struct {
 		attempts int
 		err      error
-	}{"Unavailable": {1, member.Unavailable(errDown)}, "attempts": {20, errDown}} {
+	}{"Unavailable": {1, member.Unavailable(errDown)}, "attempts": {100, errDown}} {
 		t.Run(name, func(t *testing.T) {
 			run(t, 1, func(w *world) {
 				w.produce(100)
-				down := outage(time.Minute)
+				down := outage(5 * time.Minute)
 				w.start(member.Config{BatchWait: time.Second, Attempts: c.attempts}, func(ctx context.Context, records []*kgo.Record) error {
 					w.wantEqual("batch size", len(records), 100)
 					if down() {
@@ -193,7 +215,7 @@ func TestShrinkingSparesABatchThatIsUnavailableOrHasAttemptsLeft(t *testing.T) {
 					}
 					return w.save(ctx, 0, records...)
 				})
-				w.wantAllSavedAfter(80 * time.Second)
+				w.wantAllSavedAfter(320 * time.Second)
 			})
 		})
 	}

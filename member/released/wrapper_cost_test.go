@@ -112,3 +112,34 @@ func TestWrapperCostPerTenantKeepsUp(t *testing.T) {
 		w.wantAllSavedAfter(8 * time.Second)
 	})
 }
+
+// Calls of a quarter of the timeout could not keep up with either.
+func TestWrapperCostKeepsUpNearItsTimeout(t *testing.T) {
+	for name, c := range map[string]struct {
+		perTenant time.Duration
+		tenants   int
+		hangs     bool
+	}{
+		"a cost per tenant": {perTenant: 100 * time.Millisecond, tenants: 20},
+		"one write hangs":   {perTenant: 2 * time.Second, tenants: 1, hangs: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, 1, func(w *world) {
+				hangs := c.hangs
+				each := member.Each(func(ctx context.Context, r *kgo.Record) error {
+					if id(r) == 1000 && hangs {
+						hangs = false
+						return w.save(ctx, time.Minute, r)
+					}
+					return w.save(ctx, 10*time.Millisecond, r)
+				})
+				w.start(member.Config{}, withTimeout(10*time.Second, func(ctx context.Context, records []*kgo.Record) error {
+					cost := time.Duration(min(len(records), c.tenants)) * c.perTenant
+					return w.withCheckpoint(cost, each)(ctx, records)
+				}))
+				w.traffic(50, 10*time.Minute)
+				w.wantAtMost("lag", w.lag(), 500)
+			})
+		})
+	}
+}

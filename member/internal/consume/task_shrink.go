@@ -10,7 +10,7 @@ const (
 	// failures pass by themselves, and smaller calls cost more requests.
 	batchFailures = 5
 	// batchAttempts is how many attempts a batch gets as it is, because a huge Config.Attempts means "forever".
-	batchAttempts = 20
+	batchAttempts = 100
 )
 
 // mayBeTooMany reports whether smaller calls are to follow a failure; see the package comment.
@@ -31,7 +31,7 @@ func (t *task) mayBeTooMany(result attemptResult) bool {
 	isUnowned := result.failed != nil && result.failed.kind == unownedOutput
 	hasOwnRule := t.searching || result.suspect != noSuspect || isUnowned
 	isRetried := t.failures > t.attempts // as OnFailure has decided
-	keepsFailing := (isRetried || t.attempts >= batchAttempts) && t.isProbeDelayed()
+	keepsFailing := (isRetried || t.attempts >= batchAttempts) && t.failures%batchFailures == 0
 	doubtsSize := p.sizer.wraps || keepsFailing || p.sizer.ceiling.isSet()
 	return doubtsSize && result.blame == blameRecords && !hasOwnRule
 }
@@ -81,7 +81,13 @@ func (t *task) probe(batch blame) bool {
 			return false
 		}
 	}
-	return t.attemptFirst(1)
+	for t.attemptFirst(1) {
+		// If only the probe is marked Unavailable, it has not shown whether the size is the cause.
+		if !t.wasUnavailable || batch != blameRecords {
+			return true
+		}
+	}
+	return false
 }
 
 // isProbeDelayed reports whether the next probe follows a backoff. A destination may fail for a moment after a batch
