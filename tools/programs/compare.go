@@ -97,7 +97,7 @@ func (c comparison) extend(n int) error {
 	if err := c.subject.extend(n); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(known, func(d difference) bool { return d.likePlainEach && d.covers(c.subject.traits) }) {
+	if slices.ContainsFunc(known, func(d difference) bool { return d.likePlainEach != nil && d.covers(c.subject.traits) }) {
 		if err := c.plain.extend(n); err != nil {
 			return err
 		}
@@ -146,7 +146,7 @@ func (c comparison) isUnknown(name measureName) bool {
 	now, before := slices.Min(c.subject.values(name)), slices.Max(c.release.values(name))
 	return !slices.ContainsFunc(known, func(d difference) bool {
 		isWithinFactor := name == wait && now <= d.waitFactor*before
-		isLikePlain := d.likePlainEach && !slices.Contains(worseMeasures(c.subject.runs, c.plain.runs), name)
+		isLikePlain := slices.Contains(d.likePlainEach, name) && !slices.Contains(worseMeasures(c.subject.runs, c.plain.runs), name)
 		isWithinBounds := now-before <= d.largest[name] || isWithinFactor || isLikePlain
 		return isWithinBounds && d.covers(c.subject.traits)
 	})

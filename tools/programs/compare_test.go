@@ -102,7 +102,7 @@ func TestKnownDifferenceCoversOnlyWhatItNames(t *testing.T) {
 func TestKnownDifferenceIsBoundedByAPlainEach(t *testing.T) {
 	listed := known
 	t.Cleanup(func() { known = listed })
-	known = []difference{{programs: "style=sink", likePlainEach: true}}
+	known = []difference{{programs: "style=sink", likePlainEach: []measureName{skipped}}}
 	release := version{name: "old", run: func(_, _ int, flags ...string) (result, error) {
 		if slices.Contains(flags, "-plain") {
 			return result{Measures: measurements{skipped: 100}}, nil

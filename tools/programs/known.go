@@ -36,21 +36,31 @@ var known = []difference{
 	},
 	{
 		sentence:      oneAttemptMovesMore,
-		programs:      "style=.*-each one-attempt=true",
-		likePlainEach: true,
+		programs:      "style=.*-each one-attempt=true " + failingDestination,
+		likePlainEach: fates,
 	},
 	{
 		sentence:      oneAttemptMovesMore,
-		programs:      "stateful=true style=(produce|each) one-attempt=true",
-		likePlainEach: true,
+		programs:      "stateful=true style=(produce|each) one-attempt=true " + failingDestination,
+		likePlainEach: fates,
+	},
+	{
+		sentence:   oneAttemptMovesMore, // it stops sooner, and the records that are left wait until the run ends
+		programs:   "style=.*-each one-attempt=true policy=stop-(member|partition) fault=one-bad-row",
+		waitFactor: 2,
 	},
 }
+
+// fates are the measures that follow from a record's reaching OnFailure. One that is never stored waits until the
+// run ends.
+var fates = []measureName{moved, deadLettered, skipped, ended, runErrors, wait}
 
 // Sentences and programs that several differences share.
 const (
 	costlyWrapperRepeats = "While errors are frequent, it can repeat more records or restart more often, and wait up to three times as long"
 	oneAttemptMovesMore  = "A failed record reaches a retry topic or `OnFailure` as soon as with a plain `Each`, so more records do under a rate limit or in an outage"
 	frequentErrors       = "fault=(.*-rows|bad-run|flaky|quota)"
+	failingDestination   = "fault=(quota|flaky|outage|shard-down)"
 )
 
 // A difference is an intended change that makes some programs worse off, or fixes programs that the release fails.
@@ -62,8 +72,8 @@ type difference struct {
 	// waitFactor is how many times as long the wait may be.
 	waitFactor int
 
-	// likePlainEach allows any measure to be as bad as that of the same program with a plain Each.
-	likePlainEach bool
+	// likePlainEach lists the measures that may be as bad as those of the same program with a plain Each.
+	likePlainEach []measureName
 
 	// releaseFails allows the release to fail these programs, as by losing records. The checkout must pass them.
 	releaseFails bool
