@@ -58,12 +58,11 @@
 // An ongoing fault precedes faults that ended over a minute ago. [UnownedPartitions] says when
 // a partition without an owner counts as ongoing.
 //
-// If a partition is stalled and its
-// owners keep crashing or being evicted, [Stalled] precedes [LeavesRepeatedly], [SlowToRejoin],
-// [SessionExpired], [RollingRestart], [FallingBehind] and [Unexplained], even if they are more
-// certain. A single record can cause them all, by crashing each owner or by outlasting
-// max.poll.interval.ms. The usual order applies if only one of several clients keeps leaving, and too
-// often for that timeout to be the reason.
+// If a partition is stalled and its owners keep crashing or being evicted, [Stalled] precedes
+// [LeavesRepeatedly], [SlowToRejoin], [SessionExpired], [RollingRestart], [FallingBehind] and
+// [Unexplained], even if they are more certain. A single record can cause them all, by crashing
+// each owner or by outlasting max.poll.interval.ms. The usual order applies if only one of several
+// clients keeps leaving, and too often for that timeout to be the reason.
 //
 // # Limits
 //
