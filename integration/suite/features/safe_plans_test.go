@@ -68,6 +68,16 @@ var planFaults = map[string]planFault{
 		l.down = node
 		stopped := make(chan error, 1)
 		go func() { stopped <- l.c.Stop(t.Context(), node) }()
+		// No client can see a signal on which the node has not acted yet.
+		harness.Eventually(t, "the node has left an ISR or exited", func() (bool, string) {
+			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+			defer cancel()
+			answer, err := l.in.Partitions(ctx, l.traffic.topics...)
+			hasLeft := slices.ContainsFunc(answer.Data, func(p inspect.Partition) bool {
+				return slices.Contains(p.Replicas, node) && !slices.Contains(p.ISR, node)
+			})
+			return hasLeft || len(stopped) > 0, fmt.Sprint(err)
+		})
 		return func(ctx context.Context) error { return errors.Join(<-stopped, l.c.Restart(ctx, node)) }
 	},
 	"startup": func(t *testing.T, l *planLab, node int32) func(context.Context) error {
