@@ -15,7 +15,7 @@
 //	make simulate TIMEOUTS=usual HOURS=12         # with sessions of 45 s instead of 10 s
 //	make simulate RESULTS=runs.txt SEEDS=100      # if repeated, continues after the last seed and sums up
 //
-// test.sh passes its arguments to go test. It needs Java 17 and Maven, and installs them if it runs as root
+// test.sh passes its arguments to go test. It needs Java 25 and Maven 3.10, and installs them if it runs as root
 // on Debian. Kafka's jars are downloaded once, into .cache/simulate.
 //
 // # Scenarios

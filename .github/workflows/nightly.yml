@@ -127,7 +127,7 @@ jobs:
       # The shared setup action needs apt-get.
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
       - run: go test -short -tags synctests -timeout 30m ./...
 

@@ -1,5 +1,5 @@
 // Package oracle builds and starts the Java program in bench/java, which runs Kafka's own assignors
-// as a [wire.Planner]. It requires Maven and JDK 17 or later.
+// as a [wire.Planner]. It requires Maven and JDK 25 or later.
 package oracle
 
 import (
@@ -49,7 +49,7 @@ func Build() error {
 	command := exec.Command("mvn", "-q", "-B", "-f", filepath.Join(Root(), "bench", "java", "pom.xml"), "process-classes")
 	output, err := command.CombinedOutput()
 	if errors.Is(err, exec.ErrNotFound) {
-		return errors.New("mvn is missing: install Maven and a JDK of version 17 or later (on Debian: maven, default-jdk-headless)")
+		return errors.New("mvn is missing: install Maven and a JDK of version 25 or later (on Debian: maven, openjdk-25-jdk-headless)")
 	}
 	if err != nil {
 		return fmt.Errorf("%s failed (%w):\n%s", strings.Join(command.Args, " "), err, output)

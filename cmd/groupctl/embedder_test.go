@@ -30,7 +30,7 @@ func TestImportersDoNotDependOnGroupctlModules(t *testing.T) {
 		t.Fatal(err)
 	}
 	folder := files(t, map[string]string{
-		"go.mod": "module example.org/program\n\ngo 1.26.0\n\nrequire github.com/groupkit/groupkit v0.0.0\n\nreplace github.com/groupkit/groupkit => " + strconv.Quote(checkout) + "\n",
+		"go.mod": "module example.org/program\n\ngo 1.27.0\n\nrequire github.com/groupkit/groupkit v0.0.0\n\nreplace github.com/groupkit/groupkit => " + strconv.Quote(checkout) + "\n",
 		"go.sum": string(sums),
 		"main.go": "package main\n\nimport (\n\t_ \"github.com/groupkit/groupkit/assign\"\n\t_ \"github.com/groupkit/groupkit/inspect\"\n" +
 			"\t_ \"github.com/groupkit/groupkit/member\"\n)\n\nfunc main() {}\n",

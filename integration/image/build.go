@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// minimumJava is the oldest Java that Kafka 4 supports.
-const minimumJava = 17
+// minimumJava is the oldest Java that the image is tested with.
+const minimumJava = 25
 
 // A MissingToolError means that the image cannot be built because a tool is not installed.
 type MissingToolError struct {

@@ -31,5 +31,5 @@
 //
 // A label holds the hash of the recipe, which is files/ and the tables in recipe.go. The image is
 // rebuilt only when that changes. A build needs Linux with glibc, the engine's CPU architecture,
-// mvn, and JDK 17 or later with jlink. It takes about a minute on two cores.
+// mvn, and JDK 25 or later with jlink. It takes about a minute on two cores.
 package image

@@ -12,6 +12,6 @@ code=0
 [ "$code" = 3 ] || exit "$code"
 
 tools=(mvn=maven)
-[ -x "${JAVA_HOME:-/nonexistent}/bin/jlink" ] || tools+=('jlink=openjdk-17-jdk-headless|openjdk-21-jdk-headless')
+[ -x "${JAVA_HOME:-/nonexistent}/bin/jlink" ] || tools+=(jlink=openjdk-25-jdk-headless)
 ../scripts/debian-packages.sh "${tools[@]}"
 exec "$ensure" -offline

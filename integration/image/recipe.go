@@ -26,14 +26,14 @@ const recipeLabel = "io.groupkit.recipe"
 const layoutVersion = 2
 
 // dependencyPlugin is pinned, because Maven's default depends on its version.
-const dependencyPlugin = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1"
+const dependencyPlugin = "org.apache.maven.plugins:maven-dependency-plugin:3.11.0"
 
 // javaModules are the modules that the broker, ZooKeeper and Kafka's tools load. log4j needs
 // java.desktop for java.beans, and jdk.jcmd provides jstack for debugging a hung broker.
 var javaModules = []string{
 	"java.base", "java.compiler", "java.desktop", "java.instrument", "java.logging", "java.management",
 	"java.management.rmi", "java.naming", "java.net.http", "java.rmi", "java.scripting", "java.security.jgss", "java.security.sasl",
-	"java.sql", "java.xml", "jdk.crypto.ec", "jdk.jcmd", "jdk.management", "jdk.management.agent",
+	"java.sql", "java.xml", "jdk.jcmd", "jdk.management", "jdk.management.agent",
 	"jdk.naming.dns", "jdk.net", "jdk.security.auth", "jdk.security.jgss", "jdk.unsupported", "jdk.zipfs",
 }
 

@@ -13,7 +13,7 @@ func writeProgram(t *testing.T) (root string) {
 	files := fstest.MapFS{}
 	for name, text := range map[string]string{
 		"go.mod": `module example.com/program
-go 1.26
+go 1.27
 require example.com/licensed v0.0.0
 require example.com/unlicensed v0.0.0
 replace example.com/licensed => ./licensed

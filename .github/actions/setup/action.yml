@@ -1,10 +1,10 @@
 name: Set up
-description: Installs Go and the test dependencies that the runner lacks. It has Docker, Java 17, Maven and gcc.
+description: Installs Go, Java and the test dependencies that the runner lacks. It has Docker, Maven and gcc.
 
 inputs:
   go-version:
     description: The version of Go, as for actions/setup-go.
-    default: "1.26"
+    default: "1.27"
 
 runs:
   using: composite
@@ -15,6 +15,10 @@ runs:
         go-version: ${{ inputs.go-version }}
         check-latest: true
         cache-dependency-path: "**/go.sum"
+    - uses: actions/setup-java@v5
+      with:
+        distribution: temurin
+        java-version: "25"
     # The project's scripts install packages only as root. promtool.sh needs only current package lists.
     - name: Install kcat and promtool
       shell: bash

@@ -55,7 +55,7 @@ const (
 func BenchmarkByKeyVersusParallelConsumer(b *testing.B) {
 	build := exec.CommandContext(b.Context(), "mvn", "-q", "-B", "-f", "parallelconsumer/pom.xml", "process-classes")
 	if out, err := build.CombinedOutput(); err != nil {
-		b.Fatalf("building the Parallel Consumer requires Maven and JDK 17 or later: %v\n%s", err, out)
+		b.Fatalf("building the Parallel Consumer requires Maven and JDK 25 or later: %v\n%s", err, out)
 	}
 	c := cluster.Start(b, cluster.WithNodes(1))
 	topic, client := costTopic(b, c, byKeyPartitions)

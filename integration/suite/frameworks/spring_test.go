@@ -79,7 +79,7 @@ func TestTakeOverFromSpringKafka(t *testing.T) {
 func buildJavaApp(t *testing.T, project string) {
 	t.Helper()
 	if out, err := exec.CommandContext(t.Context(), "mvn", "-q", "-B", "-f", project+"/pom.xml", "process-classes").CombinedOutput(); err != nil {
-		t.Fatalf("cannot build %s/, which needs Maven and JDK 17 or later: %v\n%s", project, err, out)
+		t.Fatalf("cannot build %s/, which needs Maven and JDK 25 or later: %v\n%s", project, err, out)
 	}
 }
 

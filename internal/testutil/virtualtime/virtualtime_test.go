@@ -24,7 +24,7 @@ func TestMissingTagSkipsOnlyOwnTests(t *testing.T) {
 			if err := os.CopyFS(dir, os.DirFS(".")); err != nil {
 				t.Fatal(err)
 			}
-			for name, content := range map[string]string{"go.mod": "module " + test.module + "\ngo 1.26.0\n", "virtualtime_test.go": probe} {
+			for name, content := range map[string]string{"go.mod": "module " + test.module + "\ngo 1.27.0\n", "virtualtime_test.go": probe} {
 				if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600); err != nil {
 					t.Fatal(err)
 				}

@@ -65,9 +65,9 @@ func TestIrrelevantPropertiesAreIgnored(t *testing.T) {
 
 func TestIneffectiveSecurityPropertiesCauseAWarning(t *testing.T) {
 	for text, want := range map[string]string{
-		loginLines:                       "sasl.jaas.config (line 2) has no effect without security.protocol",
-		"ssl.truststore.location=ca.pem": "ssl.truststore.location (line 1) has no effect without security.protocol",
-		"security_protocol=SSL":          "security_protocol (line 1) is not a known Kafka client property, and has no effect; write security.protocol",
+		loginLines:                                              "sasl.jaas.config (line 2) has no effect without security.protocol",
+		"ssl.truststore.location=ca.pem":                        "ssl.truststore.location (line 1) has no effect without security.protocol",
+		"security_protocol=SSL":                                 "security_protocol (line 1) is not a known Kafka client property, and has no effect; write security.protocol",
 		"security.protocol=SSL\nssl.trutstore.location=x":       "ssl.trutstore.location (line 2) is not a known Kafka client property",
 		"security.protocol=SSL\nssl.hunter2\\ hunter2=x":        "a property (line 2) is not a known Kafka client property",
 		"security.protocol=SSL\nSSL.Keystore.Location=me.pem\n": "write ssl.keystore.location",

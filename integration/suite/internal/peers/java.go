@@ -14,7 +14,7 @@ import (
 func BuildJava(ctx context.Context) error {
 	build := exec.CommandContext(ctx, "mvn", "-q", "-B", "-f", "internal/peers/java/pom.xml", "-Dkafka.version="+image.DefaultVersion, "process-classes")
 	if out, err := build.CombinedOutput(); err != nil {
-		return fmt.Errorf("building the Java member requires Maven and JDK 17 or later: %w\n%s", err, out)
+		return fmt.Errorf("building the Java member requires Maven and JDK 25 or later: %w\n%s", err, out)
 	}
 	return nil
 }
