@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/groupkit/groupkit/assign"
@@ -146,12 +147,7 @@ func minExcess(g assign.Group) (excess int) {
 		}
 	}
 	subscribes := func(m int, topic string) bool {
-		for _, name := range g.Members[m].Topics {
-			if name == topic {
-				return true
-			}
-		}
-		return false
+		return slices.Contains(g.Members[m].Topics, topic)
 	}
 	var place func(topic string, seen []bool) bool
 	place = func(topic string, seen []bool) bool {

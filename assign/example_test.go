@@ -161,8 +161,7 @@ func ExampleValidate() {
 	plan := assign.NewPlan(g)
 	plan.Give("a", "orders", 0)
 	err := assign.Validate(g, plan)
-	var planError *assign.PlanError
-	if errors.As(err, &planError) {
+	if planError, ok := errors.AsType[*assign.PlanError](err); ok {
 		for _, v := range planError.Violations {
 			fmt.Println(v.Rule, v.Topic, v.Partition, "-", v.Detail)
 		}

@@ -16,7 +16,7 @@ import (
 // generation.
 func group(topics string, members ...string) assign.Group {
 	var g assign.Group
-	for _, field := range strings.Fields(topics) {
+	for field := range strings.FieldsSeq(topics) {
 		name, partitions, _ := strings.Cut(field, ":")
 		g.Topics = append(g.Topics, assign.Topic{Name: name, Partitions: number(partitions)})
 	}
@@ -36,10 +36,10 @@ func group(topics string, members ...string) assign.Group {
 // partitions parses "t0:0,2 t1:1".
 func partitions(text string) []assign.TopicPartitions {
 	var list []assign.TopicPartitions
-	for _, field := range strings.Fields(text) {
+	for field := range strings.FieldsSeq(text) {
 		name, numbers, _ := strings.Cut(field, ":")
 		tp := assign.TopicPartitions{Topic: name}
-		for _, n := range strings.Split(numbers, ",") {
+		for n := range strings.SplitSeq(numbers, ",") {
 			tp.Partitions = append(tp.Partitions, number(n))
 		}
 		list = append(list, tp)
@@ -71,7 +71,7 @@ func brief(a assign.Assignment) string {
 // planOf parses the format of brief.
 func planOf(text string) assign.Plan {
 	a := make(assign.Assignment)
-	for _, part := range strings.Split(text, "]") {
+	for part := range strings.SplitSeq(text, "]") {
 		if id, list, found := strings.Cut(strings.TrimSpace(part), "["); found {
 			a[id] = partitions(list)
 		}

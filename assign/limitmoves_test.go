@@ -2,6 +2,7 @@ package assign_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/groupkit/groupkit/assign"
@@ -46,10 +47,8 @@ func TestLimitMovesConverges(t *testing.T) {
 func mayKeep(g assign.Group, id, topic string) bool {
 	for _, m := range g.Members {
 		if m.ID == id {
-			for _, name := range m.Topics {
-				if name == topic {
-					return !m.Draining
-				}
+			if slices.Contains(m.Topics, topic) {
+				return !m.Draining
 			}
 		}
 	}

@@ -45,7 +45,7 @@ func kgoBalancer(t testing.TB, g assign.Group) *kgo.ConsumerBalancer {
 		one := kmsg.NewJoinGroupResponseMember()
 		one.MemberID, one.ProtocolMetadata = m.ID, meta.AppendTo(nil)
 		if m.Instance != "" {
-			one.InstanceID = kmsg.StringPtr(m.Instance)
+			one.InstanceID = new(m.Instance)
 		}
 		members = append(members, one)
 	}

@@ -81,8 +81,8 @@ func TestDiagramShowsRealImports(t *testing.T) {
 	for line := range strings.Lines(pages(t)["DESIGN.md"]) {
 		steps := strings.Split(strings.ReplaceAll(line, ",", " "), "─►")
 		for i, step := range steps[1:] {
-			for _, from := range strings.Fields(steps[i]) {
-				for _, to := range strings.Fields(step) {
+			for from := range strings.FieldsSeq(steps[i]) {
+				for to := range strings.FieldsSeq(step) {
 					drawn[from], shown[from], shown[to] = append(drawn[from], to), true, true
 					if !slices.Contains(imported[from], to) {
 						t.Errorf("the diagram has %s ─► %s, want only imports that go list reports", from, to)

@@ -30,7 +30,7 @@ func TestChecklistConfigIsThatOfThePage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	fields := regexp.MustCompile(`(?s)member\.Config\{\n(.*?)(?:HooksConfig:|\n\t\}\n)`)
+	fields := regexp.MustCompile(`(?s)member\.Config\{\n(.*?)(?:HooksConfig:|OnEvent:|\n\t\}\n)`)
 	words := func(text string) string {
 		found := fields.FindStringSubmatch(text)
 		if found == nil || !strings.Contains(found[1], "DeadLetterTopic:") {

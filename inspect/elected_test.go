@@ -76,7 +76,7 @@ func TestElectionWinnerIsReadFromAssignments(t *testing.T) {
 		// The log record has the same winner, and also the group leader.
 		value := kmsg.NewGroupMetadataValue()
 		value.Version, value.ProtocolType, value.Generation = 3, memberbytes.ElectionProtocolType, 4
-		value.Protocol, value.Leader = kmsg.StringPtr(memberbytes.ElectionProtocol), kmsg.StringPtr("a")
+		value.Protocol, value.Leader = kmsg.StringPtr(memberbytes.ElectionProtocol), new("a")
 		for i, assignment := range c.assignments {
 			m := kmsg.NewGroupMetadataValueMember()
 			m.MemberID, m.Subscription, m.Assignment = string(rune('a'+i)), candidate, assignment

@@ -11,7 +11,8 @@ import (
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 )
 
-func ptr[T any](v T) *T { return &v }
+//go:fix inline
+func ptr[T any](v T) *T { return new(v) }
 
 func TestShareGroups(t *testing.T) {
 	group := kmsg.NewShareGroupDescribeResponseGroup()
@@ -38,8 +39,8 @@ func TestShareGroups(t *testing.T) {
 
 	checkDescribed(t, resp, []described{
 		{name: "queue", group: serverAssigned(6, &Group{
-			Group: "queue", Type: ptr("share"), State: ptr("Stable"), ProtocolType: ptr("share"), Assignor: ptr("simple"),
-			Generation: ptr(int32(7)), Coordinator: ptr(int32(3)),
+			Group: "queue", Type: new("share"), State: new("Stable"), ProtocolType: new("share"), Assignor: new("simple"),
+			Generation: new(int32(7)), Coordinator: new(int32(3)),
 			Members: []Member{
 				{ID: "a", ClientID: "reader", Host: "/10.0.0.7", Topics: []string{"orders", "payments"}, Assigned: []TopicPartitions{
 					{Topic: "orders", Partitions: []int32{1}}, {Topic: "payments", Partitions: []int32{0, 2}},
@@ -47,7 +48,7 @@ func TestShareGroups(t *testing.T) {
 				{Topics: []string{}, Assigned: []TopicPartitions{}},
 			},
 		})},
-		{name: "empty", group: serverAssigned(0, &Group{Group: "empty", Type: ptr("share"), ProtocolType: ptr("share"), Coordinator: ptr(int32(3)), Members: []Member{}})},
+		{name: "empty", group: serverAssigned(0, &Group{Group: "empty", Type: new("share"), ProtocolType: new("share"), Coordinator: new(int32(3)), Members: []Member{}})},
 		{name: "missing", err: kerr.GroupIDNotFound},
 	})
 }
@@ -74,16 +75,16 @@ func TestStreamsGroups(t *testing.T) {
 		return m
 	}
 	group := kmsg.NewStreamsGroupDescribeResponseGroup()
-	group.Group, group.State, group.AssignorName, group.Epoch = "app", "Stable", ptr("sticky"), 4
+	group.Group, group.State, group.AssignorName, group.Epoch = "app", "Stable", new("sticky"), 4
 	group.AssignmentEpoch = 4
 	topology := kmsg.NewStreamsGroupDescribeResponseGroupTopology()
 	topology.Subtopologies = append(topology.Subtopologies, subtopology("0", "", "orders", "payments"), subtopology("1", "app-joined"))
 	group.Topology = &topology
 	static := member("b", tasks("0", 1), tasks("unheard of", 5))
-	static.InstanceID = ptr("two")
+	static.InstanceID = new("two")
 	group.Members = append(group.Members, member("a", tasks("1", 1, 0), tasks("0", 0)), static, member("idle"))
 	starting := kmsg.NewStreamsGroupDescribeResponseGroup()
-	starting.Group, starting.State, starting.Epoch, starting.AssignorName = "starting", "NotReady", -1, ptr("")
+	starting.Group, starting.State, starting.Epoch, starting.AssignorName = "starting", "NotReady", -1, new("")
 	starting.Members = append(starting.Members, member("a", tasks("0", 0)))
 	unready := kmsg.NewStreamsGroupDescribeResponseGroup()
 	unready.Group = "unready"
@@ -98,24 +99,24 @@ func TestStreamsGroups(t *testing.T) {
 	all := []string{"app-joined", "orders", "payments"}
 	checkDescribed(t, resp, []described{
 		{name: "app", group: serverAssigned(4, &Group{
-			Group: "app", Type: ptr("streams"), State: ptr("Stable"), ProtocolType: ptr("streams"), Assignor: ptr("sticky"),
-			Generation: ptr(int32(4)), Coordinator: ptr(int32(3)),
+			Group: "app", Type: new("streams"), State: new("Stable"), ProtocolType: new("streams"), Assignor: new("sticky"),
+			Generation: new(int32(4)), Coordinator: new(int32(3)),
 			Members: []Member{
 				{ID: "a", ClientID: "app", Topics: all, Assigned: []TopicPartitions{
 					{Topic: "app-joined", Partitions: []int32{0, 1}}, {Topic: "orders", Partitions: []int32{0}}, {Topic: "payments", Partitions: []int32{0}},
 				}},
-				{ID: "b", Instance: ptr("two"), ClientID: "app", Topics: all, Assigned: []TopicPartitions{
+				{ID: "b", Instance: new("two"), ClientID: "app", Topics: all, Assigned: []TopicPartitions{
 					{Topic: "orders", Partitions: []int32{1}}, {Topic: "payments", Partitions: []int32{1}},
 				}},
 				{ID: "idle", ClientID: "app", Topics: all, Assigned: []TopicPartitions{}},
 			},
 		})},
 		{name: "starting", group: serverAssigned(0, &Group{
-			Group: "starting", Type: ptr("streams"), State: ptr("NotReady"), ProtocolType: ptr("streams"), Coordinator: ptr(int32(3)),
+			Group: "starting", Type: new("streams"), State: new("NotReady"), ProtocolType: new("streams"), Coordinator: new(int32(3)),
 			Members: []Member{{ID: "a", ClientID: "app"}},
 		})},
 		{name: "unready", group: serverAssigned(0, &Group{
-			Group: "unready", Type: ptr("streams"), ProtocolType: ptr("streams"), Generation: ptr(int32(0)), Coordinator: ptr(int32(3)),
+			Group: "unready", Type: new("streams"), ProtocolType: new("streams"), Generation: new(int32(0)), Coordinator: new(int32(3)),
 			Members: []Member{{ID: "a", ClientID: "app"}},
 		})},
 		{name: "forbidden", err: kerr.GroupAuthorizationFailed},
@@ -128,9 +129,9 @@ func serverAssigned(targetEpoch int32, group *Group) *Group {
 	group.Epoch, group.TargetEpoch = group.Generation, &targetEpoch
 	for i := range group.Members {
 		m := &group.Members[i]
-		m.Leader, m.Epoch = ptr(false), ptr(int32(0))
+		m.Leader, m.Epoch = new(false), new(int32(0))
 		if *group.Type == wire.TypeStreams {
-			m.Classic = ptr(false)
+			m.Classic = new(false)
 			if m.Topics != nil {
 				m.Owned, m.Target = m.Assigned, []TopicPartitions{}
 			}
@@ -161,7 +162,7 @@ func TestUnexpectedResponseTypeDescribesNothing(t *testing.T) {
 
 func TestAGroupThatIsOnlyListed(t *testing.T) {
 	listed := rpc.ListedGroup{GroupType: "share", State: "Empty", Coordinator: 2}
-	if got, want := listedRow("queue", listed), (&Group{Group: "queue", Type: ptr("share"), State: ptr("Empty"), Coordinator: ptr(int32(2))}); !reflect.DeepEqual(got, want) {
+	if got, want := listedRow("queue", listed), (&Group{Group: "queue", Type: new("share"), State: new("Empty"), Coordinator: new(int32(2))}); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	if got := listedRow("unknown", rpc.ListedGroup{Coordinator: -1}); !reflect.DeepEqual(got, &Group{Group: "unknown"}) {

@@ -21,14 +21,14 @@ func TestHeldUpBy(t *testing.T) {
 	}{
 		{"nobody", []Member{member("a", 5, parts(0), parts(0))}, nil, []HoldUp{}},
 		{"a waiting member does not block", []Member{member("a", 4, parts(0, 1), parts(0)), member("b", 5, none, parts(1))}, nil,
-			[]HoldUp{{Member: "a", Epoch: ptr(int32(4)), Revoke: parts(1), Waiting: []string{"b"}}}},
+			[]HoldUp{{Member: "a", Epoch: new(int32(4)), Revoke: parts(1), Waiting: []string{"b"}}}},
 		{"revocation pending", []Member{member("a", 4, parts(0), parts(0)), member("b", 5, none, parts(1))}, map[string][]TopicPartitions{"a": parts(1)},
-			[]HoldUp{{Member: "a", Epoch: ptr(int32(4)), Revoke: parts(1), Waiting: []string{"b"}}}},
+			[]HoldUp{{Member: "a", Epoch: new(int32(4)), Revoke: parts(1), Waiting: []string{"b"}}}},
 		{"no heartbeat yet", []Member{member("a", 4, parts(0), parts(0))}, nil,
-			[]HoldUp{{Member: "a", Epoch: ptr(int32(4)), Revoke: none, Waiting: []string{}}}},
+			[]HoldUp{{Member: "a", Epoch: new(int32(4)), Revoke: none, Waiting: []string{}}}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			group := &Group{Group: "g", Type: ptr(wire.TypeConsumer), TargetEpoch: ptr(int32(5)), Members: test.members}
+			group := &Group{Group: "g", Type: ptr(wire.TypeConsumer), TargetEpoch: new(int32(5)), Members: test.members}
 			addHoldUps(group, test.revoking)
 			if !reflect.DeepEqual(group.HeldUpBy, test.want) {
 				t.Errorf("got %+v, want %+v", group.HeldUpBy, test.want)

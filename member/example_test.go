@@ -106,13 +106,11 @@ func ExampleMember() {
 	ctx, cancel := context.WithCancel(context.Background()) // use signal.NotifyContext in a real program
 	defer cancel()
 	m, err := member.New(member.Config{
-		Group:  "billing",
-		Topics: []string{"orders"},
-		HooksConfig: member.HooksConfig{
-			Protocols: []member.Protocol{{Assignor: assign.Balanced{}}, {Assignor: assign.CooperativeSticky()}},
-			Traits:    member.Traits{Capacity: 2, Labels: map[string]string{"zone": "a"}},
-		},
-		Client: []kgo.Opt{kgo.SeedBrokers(cluster.ListenAddrs()...)},
+		Group:     "billing",
+		Topics:    []string{"orders"},
+		Protocols: []member.Protocol{{Assignor: assign.Balanced{}}, {Assignor: assign.CooperativeSticky()}},
+		Traits:    member.Traits{Capacity: 2, Labels: map[string]string{"zone": "a"}},
+		Client:    []kgo.Opt{kgo.SeedBrokers(cluster.ListenAddrs()...)},
 	})
 	if err != nil {
 		log.Fatal(err)

@@ -39,7 +39,7 @@ func newUnbalancedCluster(t *testing.T, responds bool) cluster {
 		fake.KeepControl()
 		resp := req.ResponseKind().(*kmsg.DescribeTopicPartitionsResponse)
 		topic := kmsg.NewDescribeTopicPartitionsResponseTopic()
-		topic.Topic = kmsg.StringPtr("orders")
+		topic.Topic = new("orders")
 		for number, replicas := range [][]int32{{0, 1}, {9, 2}} {
 			p := kmsg.NewDescribeTopicPartitionsResponseTopicPartition()
 			p.Partition, p.Replicas, p.ISR = int32(number), replicas, replicas[1:]

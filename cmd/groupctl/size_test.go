@@ -49,7 +49,7 @@ func history(members int) []kgo.Record {
 	var records []kgo.Record
 	for generation := range int32(10) {
 		value := kmsg.NewGroupMetadataValue()
-		value.Version, value.ProtocolType, value.Protocol, value.Generation = 3, "consumer", kmsg.StringPtr("range"), generation
+		value.Version, value.ProtocolType, value.Protocol, value.Generation = 3, "consumer", new("range"), generation
 		for n := range members {
 			if n == int(generation) {
 				continue

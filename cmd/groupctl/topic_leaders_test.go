@@ -25,7 +25,7 @@ func serveLeaders(t *testing.T) cluster {
 		fake.KeepControl()
 		resp := req.ResponseKind().(*kmsg.DescribeTopicPartitionsResponse)
 		topic := kmsg.NewDescribeTopicPartitionsResponseTopic()
-		topic.Topic = kmsg.StringPtr("orders")
+		topic.Topic = new("orders")
 		for i, p := range []struct {
 			leader int32
 			isr    []int32

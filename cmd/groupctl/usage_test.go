@@ -269,12 +269,12 @@ func TestEveryCommandHasHelpAndValidExamples(t *testing.T) {
 		if command.Short == "" || command.Example == "" || command.Long == "" && !command.HasSubCommands() {
 			t.Errorf("%s: want Short, Long and Example, got at least one empty", command.CommandPath())
 		}
-		for _, line := range strings.Split(command.Long+"\n"+command.Example, "\n") {
+		for line := range strings.SplitSeq(command.Long+"\n"+command.Example, "\n") {
 			if len([]rune(line)) > 120 {
 				t.Errorf("%s: got a help line of %d columns, want at most 120: %s", command.CommandPath(), len([]rune(line)), line)
 			}
 		}
-		for _, line := range strings.Split(command.Example, "\n") {
+		for line := range strings.SplitSeq(command.Example, "\n") {
 			line, _, _ = strings.Cut(line, " | ")
 			words := strings.Fields(strings.ReplaceAll(line, "'", ""))
 			if len(words) == 0 || words[0] != "groupctl" {

@@ -35,16 +35,14 @@ func main() {
 	}
 	m, err := member.New(member.Config{
 		Group: *group, Topics: []string{*topic},
-		HooksConfig: member.HooksConfig{
-			Logger:    slog.Default(),
-			Protocols: []member.Protocol{{Assignor: assign.Balanced{}}, {Assignor: assign.CooperativeSticky()}},
-			Traits:    member.Traits{Labels: labels},
-			OnPlan:    small, // set on every member, because any can become the leader
-			OnEvent: func(e member.Event) {
-				if e.Kind == member.EventAssigned {
-					fmt.Println(labels["version"], "has", e.Assigned)
-				}
-			},
+		Logger:    slog.Default(),
+		Protocols: []member.Protocol{{Assignor: assign.Balanced{}}, {Assignor: assign.CooperativeSticky()}},
+		Traits:    member.Traits{Labels: labels},
+		OnPlan:    small, // set on every member, because any can become the leader
+		OnEvent: func(e member.Event) {
+			if e.Kind == member.EventAssigned {
+				fmt.Println(labels["version"], "has", e.Assigned)
+			}
 		},
 		Client: []kgo.Opt{kgo.SeedBrokers(strings.Split(*brokers, ",")...)},
 	})

@@ -27,8 +27,8 @@ func main() {
 
 	m, err := member.New(member.Config{
 		Group: *group, Topics: []string{*topic},
-		HooksConfig: member.HooksConfig{Logger: slog.Default()}, // logs rebalances and errors
-		Client:      []kgo.Opt{kgo.SeedBrokers(strings.Split(*brokers, ",")...)},
+		Logger: slog.Default(), // logs rebalances and errors
+		Client: []kgo.Opt{kgo.SeedBrokers(strings.Split(*brokers, ",")...)},
 	})
 	if err != nil {
 		log.Fatal(err)

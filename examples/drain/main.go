@@ -34,20 +34,18 @@ func main() {
 	owned := make(chan []assign.TopicPartitions, 1) // the latest assignment
 	m, err := member.New(member.Config{
 		Group: *group, Topics: []string{*topic},
-		HooksConfig: member.HooksConfig{
-			Logger:    slog.Default(),
-			Protocols: []member.Protocol{{Assignor: assign.Balanced{}}, {Assignor: assign.CooperativeSticky()}}, // Balanced assigns nothing to a draining member
-			OnEvent: func(e member.Event) {
-				if e.Kind != member.EventAssigned {
-					return
-				}
-				fmt.Println("has", e.Assigned)
-				select {
-				case <-owned: // discard an unread assignment, so that the send never blocks
-				default:
-				}
-				owned <- e.Assigned
-			},
+		Logger:    slog.Default(),
+		Protocols: []member.Protocol{{Assignor: assign.Balanced{}}, {Assignor: assign.CooperativeSticky()}}, // Balanced assigns nothing to a draining member
+		OnEvent: func(e member.Event) {
+			if e.Kind != member.EventAssigned {
+				return
+			}
+			fmt.Println("has", e.Assigned)
+			select {
+			case <-owned: // discard an unread assignment, so that the send never blocks
+			default:
+			}
+			owned <- e.Assigned
 		},
 		Client: []kgo.Opt{kgo.SeedBrokers(strings.Split(*brokers, ",")...)},
 	})

@@ -31,15 +31,13 @@ func main() {
 	seeds := kgo.SeedBrokers(strings.Split(*brokers, ",")...)
 	m, err := member.New(member.Config{
 		Group: *group, Topics: []string{*topic},
-		HooksConfig: member.HooksConfig{
-			Logger:       slog.Default(),
-			Protocols:    []member.Protocol{{Assignor: assign.Balanced{}}, {Assignor: assign.CooperativeSticky()}},
-			ReplanOnLoad: member.LoadPolicy{Every: 30 * time.Second},
-			OnEvent: func(e member.Event) {
-				if e.Kind == member.EventPlanned {
-					fmt.Printf("assigned: highest member load %.0f, lowest %.0f\n", e.Stats.MaxLoad, e.Stats.MinLoad)
-				}
-			},
+		Logger:       slog.Default(),
+		Protocols:    []member.Protocol{{Assignor: assign.Balanced{}}, {Assignor: assign.CooperativeSticky()}},
+		ReplanOnLoad: member.LoadPolicy{Every: 30 * time.Second},
+		OnEvent: func(e member.Event) {
+			if e.Kind == member.EventPlanned {
+				fmt.Printf("assigned: highest member load %.0f, lowest %.0f\n", e.Stats.MaxLoad, e.Stats.MinLoad)
+			}
 		},
 		Client: []kgo.Opt{seeds},
 	})

@@ -31,8 +31,9 @@ func main() {
 	var handled atomic.Int64
 	m, err := member.New(member.Config{
 		Group: *group, Topics: []string{*topic},
-		HooksConfig: member.HooksConfig{Lead: report, Logger: slog.Default()},
-		Client:      []kgo.Opt{kgo.SeedBrokers(strings.Split(*brokers, ",")...)},
+		Lead:   report,
+		Logger: slog.Default(),
+		Client: []kgo.Opt{kgo.SeedBrokers(strings.Split(*brokers, ",")...)},
 	})
 	if err != nil {
 		log.Fatal(err)

@@ -34,8 +34,8 @@ func main() {
 
 	m, err := member.New(member.Config{
 		Group: *group, Topics: []string{*topic},
-		HooksConfig: member.HooksConfig{Logger: slog.Default()},
-		Client:      []kgo.Opt{kgo.SeedBrokers(strings.Split(*brokers, ",")...)},
+		Logger: slog.Default(),
+		Client: []kgo.Opt{kgo.SeedBrokers(strings.Split(*brokers, ",")...)},
 	})
 	if err != nil {
 		log.Fatal(err)

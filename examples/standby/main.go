@@ -124,12 +124,10 @@ func newConfig(group string, topics []string, logger *slog.Logger) member.Config
 		StallTimeout: 5 * time.Minute,
 		// Every record can be counted, so only the store can fail.
 		OnFailure: func(context.Context, member.Failure) member.Decision { return member.Retry },
-		HooksConfig: member.HooksConfig{
-			Logger: logger,
-			Lead: func(context.Context, member.Term) error {
-				logger.Info("this member places the standbys")
-				return member.ErrTermDone
-			},
+		Logger:    logger,
+		Lead: func(context.Context, member.Term) error {
+			logger.Info("this member places the standbys")
+			return member.ErrTermDone
 		},
 		Client: []kgo.Opt{
 			kgo.SessionTimeout(20 * time.Second), // see docs/start/production-checklist.md before you lower it

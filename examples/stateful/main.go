@@ -62,10 +62,10 @@ func run() error {
 	m, err := member.New(member.Config{
 		Group: *group, Topics: []string{*topic},
 		// A shutdown can take WarmUp plus 25 s, so give the process that long after SIGTERM.
-		WarmUp:      *warmUp,
-		HandOver:    true,
-		HooksConfig: member.HooksConfig{Logger: slog.Default()},
-		Client:      []kgo.Opt{kgo.SeedBrokers(strings.Split(*brokers, ",")...), kgo.SessionTimeout(*session)},
+		WarmUp:   *warmUp,
+		HandOver: true,
+		Logger:   slog.Default(),
+		Client:   []kgo.Opt{kgo.SeedBrokers(strings.Split(*brokers, ",")...), kgo.SessionTimeout(*session)},
 	})
 	if err != nil {
 		return err

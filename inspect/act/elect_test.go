@@ -50,7 +50,7 @@ func newFake(t *testing.T, answer func(*kmsg.ElectLeadersRequest, *kmsg.ElectLea
 		fake.KeepControl()
 		resp := req.ResponseKind().(*kmsg.DescribeTopicPartitionsResponse)
 		topic := kmsg.NewDescribeTopicPartitionsResponseTopic()
-		topic.Topic = kmsg.StringPtr("orders")
+		topic.Topic = new("orders")
 		leaders := []int32{1, 0, -1}
 		if elected.Load() > 0 {
 			leaders = []int32{0, 0, 2}
@@ -73,7 +73,7 @@ func newFake(t *testing.T, answer func(*kmsg.ElectLeadersRequest, *kmsg.ElectLea
 		for _, requested := range req.(*kmsg.DescribeTopicPartitionsRequest).Topics {
 			if requested.Topic == hiddenTopic {
 				hidden := kmsg.NewDescribeTopicPartitionsResponseTopic()
-				hidden.Topic, hidden.ErrorCode = kmsg.StringPtr(hiddenTopic), kerr.TopicAuthorizationFailed.Code
+				hidden.Topic, hidden.ErrorCode = new(hiddenTopic), kerr.TopicAuthorizationFailed.Code
 				resp.Topics = append(resp.Topics, hidden)
 			}
 		}

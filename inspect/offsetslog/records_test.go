@@ -20,7 +20,7 @@ func recordBytes(version int16, leader *string, generation int32, members int) [
 	value.Version = version
 	value.ProtocolType = "consumer"
 	value.Generation = generation
-	value.Protocol = kmsg.StringPtr("range")
+	value.Protocol = new("range")
 	value.Leader = leader
 	for range members {
 		value.Members = append(value.Members, kmsg.NewGroupMetadataValueMember())
@@ -30,7 +30,7 @@ func recordBytes(version int16, leader *string, generation int32, members int) [
 
 func TestGroupRecordsOfEachVersion(t *testing.T) {
 	for version := int16(0); version <= newestGroupMetadata; version++ {
-		for _, leader := range []*string{nil, kmsg.StringPtr(""), kmsg.StringPtr("a-1")} {
+		for _, leader := range []*string{nil, new(""), new("a-1")} {
 			record, err := DecodeHead(recordBytes(version, leader, 42, 3))
 			if err != nil || record.Generation != 42 || record.Tombstone {
 				t.Errorf("version %d: got %+v, %v, want generation 42", version, record, err)
@@ -156,7 +156,7 @@ func FuzzRecord(f *testing.F) {
 
 func FuzzGroupRecord(f *testing.F) {
 	for version := int16(0); version <= newestGroupMetadata; version++ {
-		f.Add(recordBytes(version, kmsg.StringPtr("a"), 7, 2))
+		f.Add(recordBytes(version, new("a"), 7, 2))
 		f.Add(recordBytes(version, nil, -1, 0))
 	}
 	f.Add([]byte{})

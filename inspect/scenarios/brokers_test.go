@@ -100,14 +100,14 @@ func TestBrokersThatAreDown(t *testing.T) {
 				fenced bool
 			}{{1, false}, {7, true}, {2, true}} {
 				broker := kmsg.NewDescribeClusterResponseBroker()
-				broker.NodeID, broker.Host, broker.Port, broker.Rack, broker.IsFenced = b.id, "far", 9092, kmsg.StringPtr("r7"), b.fenced
+				broker.NodeID, broker.Host, broker.Port, broker.Rack, broker.IsFenced = b.id, "far", 9092, new("r7"), b.fenced
 				resp.Brokers = append(resp.Brokers, broker)
 			}
 			return resp, nil, true
 		})
 		describePartitions(fake, func(resp *kmsg.DescribeTopicPartitionsResponse) {
 			topic := kmsg.NewDescribeTopicPartitionsResponseTopic()
-			topic.Topic = kmsg.StringPtr("orders")
+			topic.Topic = new("orders")
 			partition := kmsg.NewDescribeTopicPartitionsResponseTopicPartition()
 			partition.LeaderID, partition.Replicas, partition.ISR = 1, []int32{7, 1, 9}, []int32{1}
 			topic.Partitions = append(topic.Partitions, partition)

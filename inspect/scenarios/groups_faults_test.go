@@ -26,7 +26,7 @@ func TestAFaultyBrokerAffectsOnlyItsOwnData(t *testing.T) {
 		"closing": func(*kafkatest.Cluster) (kmsg.Response, error) { return nil, errors.New("closed by the test") },
 		"garbage": func(fake *kafkatest.Cluster) (kmsg.Response, error) {
 			garbage := kmsg.NewPtrMetadataResponse()
-			garbage.ClusterID = kmsg.StringPtr(strings.Repeat("\xff\x7f", 500))
+			garbage.ClusterID = new(strings.Repeat("\xff\x7f", 500))
 			return garbage, nil
 		},
 	}

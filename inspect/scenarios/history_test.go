@@ -22,7 +22,7 @@ import (
 func generationRecord(group, leader string, generation int32, members ...string) kgo.Record {
 	value := kmsg.NewGroupMetadataValue()
 	value.Version = 3
-	value.ProtocolType, value.Protocol = "consumer", kmsg.StringPtr("range")
+	value.ProtocolType, value.Protocol = "consumer", new("range")
 	value.Generation, value.Leader = generation, &leader
 	value.CurrentStateTimestamp = 1000
 	metadata, assignment := memberBytes("orders", 0)

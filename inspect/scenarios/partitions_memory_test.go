@@ -35,7 +35,7 @@ func serveManyPartitions(fake *kafkatest.Cluster, each func()) {
 		resp := req.ResponseKind().(*kmsg.DescribeTopicPartitionsResponse)
 		for i := from; i < from+topicsOfAPage; i++ {
 			topic := kmsg.NewDescribeTopicPartitionsResponseTopic()
-			topic.Topic = kmsg.StringPtr(fmt.Sprintf("topic-%05d", i))
+			topic.Topic = new(fmt.Sprintf("topic-%05d", i))
 			for p := range int32(manyOfEach) {
 				partition := kmsg.NewDescribeTopicPartitionsResponseTopicPartition()
 				partition.Partition, partition.LeaderID, partition.LeaderEpoch = p, p%3, p
@@ -58,7 +58,7 @@ func serveManyPartitions(fake *kafkatest.Cluster, each func()) {
 			resource := kmsg.NewDescribeConfigsResponseResource()
 			resource.ResourceType, resource.ResourceName = requested.ResourceType, requested.ResourceName
 			config := kmsg.NewDescribeConfigsResponseResourceConfig()
-			config.Name, config.Value = "min.insync.replicas", kmsg.StringPtr("2")
+			config.Name, config.Value = "min.insync.replicas", new("2")
 			resource.Configs = append(resource.Configs, config)
 			resp.Resources = append(resp.Resources, resource)
 		}

@@ -90,7 +90,7 @@ func TestPartitionsThatAreOffline(t *testing.T) {
 		fake := newFake(t)
 		describePartitions(fake, func(resp *kmsg.DescribeTopicPartitionsResponse) {
 			topic := kmsg.NewDescribeTopicPartitionsResponseTopic()
-			topic.Topic = kmsg.StringPtr("orders")
+			topic.Topic = new("orders")
 			down := kmsg.NewDescribeTopicPartitionsResponseTopicPartition()
 			down.ErrorCode = kerr.LeaderNotAvailable.Code
 			down.LeaderID = -1
@@ -144,7 +144,7 @@ func TestPartitionsOfABrokerWhosePagesDoNotEnd(t *testing.T) {
 		describePartitions(fake, func(resp *kmsg.DescribeTopicPartitionsResponse) {
 			pages++
 			topic := kmsg.NewDescribeTopicPartitionsResponseTopic()
-			topic.Topic = kmsg.StringPtr("orders")
+			topic.Topic = new("orders")
 			resp.Topics = append(resp.Topics, topic)
 			resp.NextCursor = &kmsg.DescribeTopicPartitionsResponseNextCursor{Topic: fmt.Sprintf("topic-%09d", pages)}
 		})
@@ -285,7 +285,7 @@ func TestPartitionsOfPagesThatDoNotAdvance(t *testing.T) {
 					fake.ControlKey(int16(kmsg.DescribeTopicPartitions), func(req kmsg.Request) (kmsg.Response, error, bool) {
 						resp := req.ResponseKind().(*kmsg.DescribeTopicPartitionsResponse)
 						topic := kmsg.NewDescribeTopicPartitionsResponseTopic()
-						topic.Topic = kmsg.StringPtr("orders")
+						topic.Topic = new("orders")
 						partition := kmsg.NewDescribeTopicPartitionsResponseTopicPartition()
 						partition.Partition = 8
 						topic.Partitions = append(topic.Partitions, partition)

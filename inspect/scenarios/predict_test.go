@@ -438,7 +438,7 @@ func TestPredictPlacesGroupsWithMissingPartitions(t *testing.T) {
 			fake.KeepControl()
 			resp := req.ResponseKind().(*kmsg.DescribeTopicPartitionsResponse)
 			topic := kmsg.NewDescribeTopicPartitionsResponseTopic()
-			topic.Topic, topic.IsInternal = kmsg.StringPtr(offsetsTopic), true
+			topic.Topic, topic.IsInternal = new(offsetsTopic), true
 			if req.(*kmsg.DescribeTopicPartitionsRequest).Cursor == nil {
 				for number := range int32(3) {
 					p := kmsg.NewDescribeTopicPartitionsResponseTopicPartition()
@@ -533,7 +533,7 @@ func BenchmarkPredict(b *testing.B) {
 		}
 		resp := req.ResponseKind().(*kmsg.DescribeTopicPartitionsResponse)
 		topic := kmsg.NewDescribeTopicPartitionsResponseTopic()
-		topic.Topic, topic.IsInternal = kmsg.StringPtr(offsetsTopic), true
+		topic.Topic, topic.IsInternal = new(offsetsTopic), true
 		for number := range int32(50) {
 			p := kmsg.NewDescribeTopicPartitionsResponseTopicPartition()
 			p.Partition, p.LeaderID, p.Replicas = number, number%3, []int32{number % 3, (number + 1) % 3, (number + 2) % 3}

@@ -3,6 +3,7 @@ package scenarios
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -327,9 +328,7 @@ func (o *observer) progress() progress {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	p := progress{o.leaders, map[string]int{}}
-	for g, n := range o.generations {
-		p.generations[g] = n
-	}
+	maps.Copy(p.generations, o.generations)
 	return p
 }
 

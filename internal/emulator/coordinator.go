@@ -262,8 +262,8 @@ func (g *group) metadataRecord(name string, partition int32, members map[string]
 	value.Version = 3
 	value.Generation = g.current.generation
 	value.CurrentStateTimestamp = time.Now().UnixMilli()
-	value.ProtocolType, value.Protocol = g.joins[g.current.leader].ProtocolType, kmsg.StringPtr(g.current.protocol)
-	value.Leader = kmsg.StringPtr(members[g.current.leader].MemberID)
+	value.ProtocolType, value.Protocol = g.joins[g.current.leader].ProtocolType, new(g.current.protocol)
+	value.Leader = new(members[g.current.leader].MemberID)
 	for _, k := range g.current.members {
 		m := kmsg.NewGroupMetadataValueMember()
 		m.MemberID = members[k].MemberID

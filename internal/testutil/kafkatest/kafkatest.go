@@ -88,7 +88,7 @@ func GroupRecord(group, leader string, generation int32) kgo.Record {
 	value := kmsg.NewGroupMetadataValue()
 	value.Version = 3
 	value.ProtocolType = "consumer"
-	value.Protocol = kmsg.StringPtr("range")
+	value.Protocol = new("range")
 	value.Generation = generation
 	value.Leader = &leader
 	member := kmsg.NewGroupMetadataValueMember()

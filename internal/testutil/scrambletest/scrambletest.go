@@ -30,8 +30,8 @@ func scramble(r *rand.Rand, v reflect.Value) {
 	case kind == reflect.Pointer:
 		scramble(r, v.Elem())
 	case kind == reflect.Struct:
-		for i := range v.NumField() {
-			scramble(r, v.Field(i))
+		for _, field := range v.Fields() {
+			scramble(r, field)
 		}
 	case kind == reflect.Slice:
 		all := v.Slice(0, v.Cap())

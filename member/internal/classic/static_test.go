@@ -54,7 +54,7 @@ func TestStaticJoin(t *testing.T) {
 					resp.Groups = []kmsg.DescribeGroupsResponseGroup{{
 						Group: "g", ErrorCode: test.code, State: states[0], Protocol: protocol.Name,
 						Members: []kmsg.DescribeGroupsResponseGroupMember{{
-							MemberID: "old", InstanceID: kmsg.StringPtr("i"), ProtocolMetadata: test.stored,
+							MemberID: "old", InstanceID: new("i"), ProtocolMetadata: test.stored,
 							MemberAssignment: encodeAssignment(0),
 						}},
 					}}

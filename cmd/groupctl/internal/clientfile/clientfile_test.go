@@ -85,7 +85,7 @@ func TestAllSecurityPropertiesOfKafkaAreKnown(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range strings.Fields(string(names)) {
+	for name := range strings.FieldsSeq(string(names)) {
 		if !isKnown(name) {
 			t.Errorf("isKnown(%q) = false, want true", name)
 		}

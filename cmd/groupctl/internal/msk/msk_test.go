@@ -183,7 +183,7 @@ func TestWhereCredentialsComeFrom(t *testing.T) {
 				t.Setenv(name, strings.NewReplacer("@", folder+"/", "SERVICE", service).Replace(value))
 			}
 			got, err := firstMessage(t, test.as, broker)
-			if who := strings.SplitN(got["x-amz-credential"], "/2", 2)[0]; err != nil || who != test.want {
+			if who, _, _ := strings.Cut(got["x-amz-credential"], "/2"); err != nil || who != test.want {
 				t.Errorf("authenticated as %q, want %q; error: %v", who, test.want, err)
 			}
 			if !strings.Contains(got["x-amz-credential"], "/eu-west-1/") {

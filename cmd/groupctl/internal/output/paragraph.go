@@ -35,7 +35,7 @@ func (t *Table) wrap(first, other, text string, width int) {
 func Wrap(first, other, text string, width int) []string {
 	var lines []string
 	line, separator := first, ""
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		if separator != "" && len(line+separator+word) > width {
 			lines = append(lines, line)
 			line, separator = other, ""

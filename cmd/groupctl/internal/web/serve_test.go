@@ -1,6 +1,7 @@
 package web
 
 import (
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -43,9 +44,7 @@ func TestOnlySameOriginRequestsAreServed(t *testing.T) {
 		}
 		request := httptest.NewRequest(method, test.path, strings.NewReader(body))
 		request.Host = test.host
-		for name, values := range test.header {
-			request.Header[name] = values
-		}
+		maps.Copy(request.Header, test.header)
 		response := httptest.NewRecorder()
 		handler.ServeHTTP(response, request)
 		if response.Code != test.want {

@@ -13,6 +13,10 @@ const helpWidth = 80
 // itemLabel matches the start of an indented item: a dash, or a term and the gap after it.
 var itemLabel = regexp.MustCompile(`^ +(- |\S.*? {2,})`)
 
+// flagNoise removes what pflag adds to each switch, and a zero default, which it omits only for its own duration type.
+// The spaces keep the columns aligned.
+var flagNoise = strings.NewReplacer("[=true|false]", "             ", " (default 0s)", "")
+
 // wrapHelp refills the paragraphs and list items of a help page. Examples and other indented lines stay as they
 // are, so that they can be copied.
 func wrapHelp(page string) string {

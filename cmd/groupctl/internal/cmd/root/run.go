@@ -126,8 +126,7 @@ func checkUsage(root *cobra.Command, args []string) *parseState {
 		command.SetOut(&text)
 		show(command, args)
 		command.SetOut(out)
-		// pflag omits a zero default only for its own duration type. Run checks errorWriter.
-		_, _ = io.WriteString(out, wrapHelp(strings.ReplaceAll(text.String(), " (default 0s)", "")))
+		_, _ = io.WriteString(out, wrapHelp(flagNoise.Replace(text.String()))) // Run checks errorWriter
 	})
 	return state
 }
