@@ -224,6 +224,40 @@ func TestOutOfRangeStop(t *testing.T) {
 	})
 }
 
+// kgo's default reset would silently continue at the log's end, because the member has consumed nothing.
+func TestSeekPastTheEndIsReportedBeforeTheFirstRecord(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 1)
+		numbered(kafka, 0, 10)
+		commitOffset(t, kafka, kadm.Offset{At: 10, LeaderEpoch: -1})
+		m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}}, handleAll)
+		time.Sleep(10 * time.Second)
+		if err := m.Seek("t", 0, 15); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		expectMissed(t, m, 10, 5)
+	})
+}
+
+func TestSeekWaitsForACommitThatCouldNotBeRead(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 1)
+		numbered(kafka, 0, 10)
+		kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "t", Err: kerr.TopicAuthorizationFailed})
+		m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}}, handleAll)
+		time.Sleep(time.Second)
+		if err := m.Seek("t", 0, 3); err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+		defer cancel()
+		if err := m.WaitCaughtUp(ctx); err != nil || len(m.Handled()) != 7 {
+			t.Errorf("got %v and %d handled records, want nil and 7", err, len(m.Handled()))
+		}
+	})
+}
+
 // ListOffsets fails when the partition is assigned, so the log's bounds are unknown at first.
 func TestAGapIsReportedEvenIfListOffsetsFails(t *testing.T) {
 	for name, c := range map[string]struct {

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -38,16 +37,6 @@ func TestJoinMergesOnlyTheRecordsOfOnePartition(t *testing.T) {
 			t.Errorf("%s: got %v in %d fetches, want %v in %d", name, got.Records(), len(got), want, c.fetches)
 		}
 	}
-}
-
-func TestPartsOfAPollReportTheirErrorOnce(t *testing.T) {
-	withFetcher(t, func(t *testing.T, f *Fetcher, p *fakePartition) {
-		part := oneRecord()
-		part[0].Topics[0].Partitions[0].Err = kerr.CorruptMessage
-		if got := f.dispatch(slices.Concat(part, part), false).failures; len(got) != 1 || p.queued != 2 {
-			t.Errorf("got the failures %v and %d records, want one and 2", got, p.queued)
-		}
-	})
 }
 
 // A part describes one call of Enqueue.

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -97,7 +98,14 @@ func startCases() (cases []startCase) {
 // knownDifference returns the member's first record in the cases where it may differ from kgo's.
 // Without a commit, kgo fetches from an exact start offset as it is, and resets it if it is out of range. A member
 // commits its start before it fetches, and takes the nearest offset that it can read.
+//
+// With its default reset, kgo takes a commit past the log for the log's end. A member redelivers the log instead.
 func (c startCase) knownDifference() (first int64, differs bool) {
+	forbidsResets := c.start == "committed" || strings.HasSuffix(c.start, "no reset")
+	rewinds := c.reset == "rewind" || (c.reset == unset && !forbidsResets)
+	if c.commit == pastTheLog && rewinds {
+		return logStart, true
+	}
 	if c.commit != missing {
 		return 0, false
 	}
