@@ -204,8 +204,8 @@ func TestCompressedRecordsAreReadInBoundedPieces(t *testing.T) {
 		}
 		before := int64(0)
 		answer, err := deadletters.In(client, "dead", deadletters.OnProgress(func(read, _ int64) {
-			if read-before > 7 {
-				t.Errorf("got %d offsets at once, want at most three batches of 3 MiB and the markers around them", read-before)
+			if read-before > 9 {
+				t.Errorf("got %d offsets at once, want at most three batches of 3 MiB, an aborted one that kgo skips, and the markers around them", read-before)
 			}
 			before = read
 		})).Count(t.Context(), deadletters.Filter{})

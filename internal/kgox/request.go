@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -150,4 +151,10 @@ func (r *unsendable) SetVersion(int16) {
 func WouldRetry(client *kgo.Client, key int16, tries int, after time.Duration) bool {
 	timeout := Value[func(int16) time.Duration](client, kgo.RetryTimeoutFn)(key)
 	return int64(tries) <= Value[int64](client, kgo.RequestRetries) && (timeout == 0 || after <= timeout)
+}
+
+// Seeds returns the addresses of the client's seed brokers, of which one string of kgo.SeedBrokers may list several.
+func Seeds(client *kgo.Client) []string {
+	lists := strings.Join(Value[[]string](client, kgo.SeedBrokers), ",")
+	return strings.Fields(strings.ReplaceAll(lists, ",", " "))
 }

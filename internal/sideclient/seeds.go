@@ -26,7 +26,7 @@ type reseeder struct {
 func seedOptions(user *kgo.Client) []kgo.Opt {
 	seeds := knownAddresses(user)
 	if len(seeds) == 0 {
-		seeds = kgox.Value[[]string](user, kgo.SeedBrokers)
+		seeds = kgox.Seeds(user)
 	}
 	return []kgo.Opt{kgo.SeedBrokers(seeds...), kgo.WithHooks(&reseeder{user: user, seeds: seeds})}
 }
@@ -58,7 +58,7 @@ func (r *reseeder) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.
 // kgo tries only one seed per pass over its brokers, so a single seed after a long list would rarely get its turn.
 func fallbackSeeds(client *kgo.Client) (seeds []string) {
 	known := knownAddresses(client)
-	configured := slices.Clone(kgox.Value[[]string](client, kgo.SeedBrokers))
+	configured := kgox.Seeds(client)
 	configured = slices.DeleteFunc(configured, func(address string) bool { return slices.Contains(known, address) })
 	if len(known) == 0 || len(configured) == 0 {
 		return slices.Concat(known, configured)

@@ -19,8 +19,8 @@ func TestFetchSizesFollowBufferBytesUnlessTheyAreSet(t *testing.T) {
 		cfg              member.Config
 		total, partition int32
 	}{
-		"default":         {member.Config{}, 512 << 10, 1 << 20},
-		"small buffer":    {member.Config{BufferBytes: 1000}, 4 << 10, 1 << 20},
+		"default":         {member.Config{}, 512 << 10, 512 << 10},
+		"small buffer":    {member.Config{BufferBytes: 1000}, 4 << 10, 4 << 10},
 		"large buffer":    {member.Config{BufferBytes: 1 << 40}, 32 << 20, 1 << 20},
 		"total":           {member.Config{Client: []kgo.Opt{kgo.FetchMaxBytes(60 << 20)}}, 60 << 20, 1 << 20},
 		"large partition": {member.Config{Client: []kgo.Opt{kgo.FetchMaxPartitionBytes(20 << 20)}}, 20 << 20, 20 << 20},

@@ -18,8 +18,8 @@ import (
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
-// If a topic is back before the coordinator has learned of its removal, kgo assigns its partitions again without
-// revoking them. The member drops their state, such as an uncommitted Seek.
+// If a topic is back before the coordinator has learned of its removal, kgo assigns its partitions again. The
+// member drops their state, such as an uncommitted Seek.
 func TestSubscriptionRestoredUnnoticedReportsARevocation(t *testing.T) {
 	subscriptionTest(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
 		restore := func(client *kgo.Client) {
@@ -72,7 +72,8 @@ func TestSubscriptionRestoredUnnoticedReportsARevocation(t *testing.T) {
 				got = append(got, fmt.Sprint(e.Kind, " ", e.Assigned))
 			}
 		}
-		got = slices.Compact(got) // the classic group rebalances twice
+		got = slices.DeleteFunc(got, func(e string) bool { return e == "assigned [{new [0 1]}]" }) // KIP-848 assigns in two steps
+		got = slices.Compact(got)                                                                  // the classic group rebalances twice
 		want := []string{"revoked [{old [0 1]}]", "assigned [{new [0 1]} {old [0 1]}]"}
 		if len(got) < 2 || !slices.Equal(got[len(got)-2:], want) {
 			t.Errorf("got the events %q, want them to end with %q", got, want)

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect/internal/wire"
@@ -66,7 +65,7 @@ func (l *Lookups) findOutdated(ctx context.Context, cluster *Cluster, topic stri
 	})
 
 	var brokers, seeds []problem.Problem
-	addresses := kgox.Value[[]string](cluster.client, kgo.SeedBrokers)
+	addresses := kgox.Seeds(cluster.client)
 	for _, node := range wire.SortedKeys(responses) {
 		switch seed := int(node) - int(kgox.SeedNode(0)); {
 		case !leaders.IsBehind(responses[node], newest):

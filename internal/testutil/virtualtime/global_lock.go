@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// initGlobalLock must be called outside a bubble. In franz-go 1.22.5, a client that is closed while it fetches
+// initGlobalLock must be called outside a bubble. In franz-go 1.22.6, a client that is closed while it fetches
 // its offsets takes a lock that all clients share. With the synctests tag, its first use creates a channel. If
 // that happened in a bubble, a use in any other bubble would crash the process.
 var initGlobalLock = sync.OnceValue(closeDuringOffsetFetch)

@@ -4,7 +4,7 @@ package virtualtime
 
 import "testing"
 
-// Without initGlobalLock, the second bubble crashes the process with franz-go 1.22.5.
+// Without initGlobalLock, the second bubble crashes the process with franz-go 1.22.6.
 func TestGlobalLockWorksInSeveralBubbles(t *testing.T) {
 	for range 2 {
 		Test(t, func(t *testing.T) {

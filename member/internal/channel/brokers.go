@@ -73,7 +73,7 @@ func (c *Channel) first(ctx context.Context, brokers []Broker, req kmsg.Request)
 func (c *Channel) candidates(last string) []Broker {
 	known := c.known()
 	var seeds []Broker
-	for i, address := range kgox.Value[[]string](c.client, kgo.SeedBrokers) {
+	for i, address := range kgox.Seeds(c.client) {
 		if !slices.ContainsFunc(known, func(b Broker) bool { return b.Address == address }) {
 			seeds = append(seeds, Broker{kgox.SeedNode(i), address})
 		}

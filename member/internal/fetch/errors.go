@@ -155,5 +155,5 @@ func fetchAdvice(err error) string {
 	case errors.Is(err, kerr.OffsetOutOfRange):
 		return "the committed offset is out of range: reset the group's offset, or remove kgo.NoResetOffset"
 	}
-	return "check the broker's log, or reset the group's offset past the unreadable records"
+	return "check the broker's log, or skip the unreadable records with Member.Seek or a reset of the group's offset"
 }
