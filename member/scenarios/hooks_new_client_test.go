@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/kgox"
@@ -134,6 +135,25 @@ func TestHooksReportAForgottenClientThatIsInvalid(t *testing.T) {
 		got := events.Where(func(e member.Event) bool { return e.Kind == member.EventUnattached })
 		if len(got) != 1 || !strings.Contains(got[0].Err.Error(), "PlanTimeout") || hooks.Leading() {
 			t.Errorf("got the events %v and Leading() = %t, want one about PlanTimeout and no term", got, hooks.Leading())
+		}
+	})
+}
+
+// A commit past the end belongs to another log, as after a restore. kgo's default reset skips to the end.
+func TestHooksNewClientSkipsNoRecordsAfterAnInvalidCommit(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 1)
+		numbered(kafka, 0, 10)
+		commitOffset(t, kafka, kadm.Offset{At: 15, LeaderEpoch: -1})
+		client, err := newHooks(t, member.HooksConfig{}).NewClient(consuming(kafka)...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer client.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if records := client.PollFetches(ctx).Records(); len(records) == 0 || records[0].Offset != 0 {
+			t.Errorf("got %d records, want those from offset 0", len(records))
 		}
 	})
 }
