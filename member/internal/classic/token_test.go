@@ -17,6 +17,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 	"github.com/groupkit/groupkit/member/internal/leadership"
+	"github.com/groupkit/groupkit/member/internal/lease"
 	"github.com/groupkit/groupkit/member/internal/request"
 )
 
@@ -100,6 +101,21 @@ func TestTokenIsDeterminedOncePerTerm(t *testing.T) {
 		p.wantToken(token)
 		wantEqual(t, "the tokens to store", p.tokens.raised.All(), []int64{token, token + 1})
 		wantEqual(t, "the extra commits", p.tokens.soon.Load(), 0)
+	})
+}
+
+// Followers store a token at once only if its base is new.
+func TestTokenOfAnEndedTermIsNotContinued(t *testing.T) {
+	inProcess(t, func(t *testing.T, p *process) {
+		p.start()
+		pass(time.Minute)
+		p.Reply(kmsg.SyncGroup, reply{Delay: slow}, reply{})
+		rejoined := p.rejoin()
+		p.Rejected("m1", lease.ErrLost)
+		pass(time.Minute)
+
+		p.wantTerms(2, 3)
+		wantEqual(t, "the second token", capture.Last(p.led.All()).Token(), rejoined.Add(slow).UnixMilli())
 	})
 }
 
