@@ -91,6 +91,16 @@ func (l *leader) wantNotes(want ...string) {
 	}
 }
 
+// sarama would send the note back as its sticky state.
+func TestWarmUpSendsNoNoteToAnotherClient(t *testing.T) {
+	l := newLeader(t, Config{})
+	l.protocol = cooperative(fixed(&owners{"me": {0}}))
+	owned := []assign.TopicPartitions{{Topic: "t", Partitions: []int32{0}}}
+	other := joined("other", groupmeta.EncodeSubscription(l.protocol.Name, []string{"t"}, owned, l.generation, nil))
+	wantOwners(t, l.rebalance(1, l.preparing("me", plain), other), owners{"me": nil, "other": {0}})
+	l.wantNotes("me prepares [map[t:[0]]]")
+}
+
 var plain memberbytes.Traits
 
 func TestAPartitionStaysWithItsOwnerUntilTheNextIsReadyAndIsThenWithheld(t *testing.T) {
