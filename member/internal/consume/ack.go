@@ -58,10 +58,10 @@ func newAck(ctx context.Context, c *call, writes *callstate.Writes) (*ack, error
 	draining := p.drain.closing || c.run.isHalted()
 	redelivered := c.chain.WasWithdrawn(c.from + int64(scope.From)) // it has waited once
 	if !draining && !redelivered && !c.isolated {
-		a.urgent = p.pending.urgent.next()
+		a.urgent = p.pending.urgent.Next()
 	}
 	if !draining {
-		a.draining = p.pending.draining.next()
+		a.draining = p.pending.draining.Next()
 	}
 	if a.work.isAwaited() {
 		c.awaited.acks++

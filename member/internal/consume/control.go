@@ -106,9 +106,7 @@ func (co *Consumer) Seek(topic string, number int32, offset int64) error {
 		return fmt.Errorf("cannot seek %s[%d] to offset %d: use 0 or more", topic, number, offset)
 	}
 	tp := co.cfg.Writer.Locate(topic, number)
-	co.mu.Lock()
-	p := co.partitions[tp]
-	co.mu.Unlock()
+	p := co.lookup(tp)
 	if p == nil || !co.seekAndLog(p, offset) {
 		return fmt.Errorf("cannot seek %s[%d] to offset %d: %w", topic, number, offset, ErrNotAssigned)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/lifecycle"
+	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // pendingState is what a partition knows about its pending work as a whole. The ledger holds the work itself.
@@ -20,8 +21,8 @@ type pendingState struct {
 	ctx    context.Context // ends with the ownership or the lease; nil until work needs it
 	cancel context.CancelCauseFunc
 
-	urgent   broadcast // see callstate.Ack
-	draining broadcast // see callstate.SinkAck
+	urgent   xsync.Broadcast // see callstate.Ack
+	draining xsync.Broadcast // see callstate.SinkAck
 
 	awaited bool     // the worker waits for a result
 	expired bool     // the drain has timed out
@@ -32,24 +33,6 @@ type pendingState struct {
 	// rejectedTo is the number after the newest record whose output may have been in a rejected producer batch.
 	// Earlier records are redelivered in isolated calls, or a bad one would fail its predecessors again and again.
 	rejectedTo int64
-}
-
-// A broadcast tells the acknowledgements that exist at that time.
-type broadcast struct{ c chan struct{} }
-
-// next returns the channel that the next send closes.
-func (b *broadcast) next() <-chan struct{} {
-	if b.c == nil {
-		b.c = make(chan struct{})
-	}
-	return b.c
-}
-
-func (b *broadcast) send() {
-	if b.c != nil {
-		close(b.c)
-		b.c = nil
-	}
 }
 
 // An unownedFailure is failed output that has caused a redelivery.
@@ -68,12 +51,12 @@ func (s *pendingState) contextLocked(r *Run) context.Context {
 }
 
 // hurryLocked asks all acknowledgements to finish now.
-func (s *pendingState) hurryLocked() { s.urgent.send() }
+func (s *pendingState) hurryLocked() { s.urgent.Send() }
 
 // beginDrainLocked is like hurryLocked, and also ends the wait of a sink that backs off.
 func (s *pendingState) beginDrainLocked() {
-	s.urgent.send()
-	s.draining.send()
+	s.urgent.Send()
+	s.draining.Send()
 }
 
 // awaitLocked has the worker woken by the next result, and hurries that.

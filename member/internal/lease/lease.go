@@ -24,15 +24,14 @@ type RebalancingIn int32
 func (RebalancingIn) Error() string { return ErrRebalancing.Error() }
 func (RebalancingIn) Unwrap() error { return ErrRebalancing }
 
+// An expiryError is ErrExpired with a more specific message.
+type expiryError string
+
+func (e expiryError) Error() string { return string(e) }
+func (expiryError) Unwrap() error   { return ErrExpired }
+
 // errClockStep is ErrExpired for a lease that only the wall clock ended.
-var errClockStep error = clockStepError{}
-
-type clockStepError struct{}
-
-func (clockStepError) Unwrap() error { return ErrExpired }
-func (clockStepError) Error() string {
-	return "the lease ended early, because this host's clock was set forward or the host was suspended"
-}
+var errClockStep error = expiryError("the lease ended early, because this host's clock was set forward or the host was suspended")
 
 // Accepted reports whether a heartbeat's result shows that the member is in the group.
 func Accepted(result error) bool { return result == nil || errors.Is(result, ErrRebalancing) }
@@ -128,11 +127,9 @@ func (l *Lease) Renew(sent time.Time, result error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if sent.After(l.acknowledged) {
-		l.acknowledged = sent
-	}
-	if result == nil && sent.After(l.stable) {
-		l.stable = sent
+	l.acknowledged = latest(sent, l.acknowledged)
+	if result == nil {
+		l.stable = latest(sent, l.stable)
 	}
 	if generation, ok := errors.AsType[RebalancingIn](result); ok {
 		if int32(generation) > l.generation && l.generationAt.After(l.stable) {
@@ -151,9 +148,7 @@ func (l *Lease) synced(sent time.Time) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if sent.After(l.stable) {
-		l.stable = sent
-	}
+	l.stable = latest(sent, l.stable)
 }
 
 // restart makes a lease under which no work has run yet count from its first heartbeat.

@@ -9,14 +9,7 @@ import "time"
 // lease covers the time in which such a timer may fire.
 
 // errLeftoverTimer is ErrExpired for a lease that ended before that time.
-var errLeftoverTimer error = leftoverTimerError{}
-
-type leftoverTimerError struct{}
-
-func (leftoverTimerError) Unwrap() error { return ErrExpired }
-func (leftoverTimerError) Error() string {
-	return "the lease is interrupted, because the group left KIP-848 during a rebalance, whose timeout could still evict the member"
-}
+var errLeftoverTimer error = expiryError("the lease is interrupted, because the group left KIP-848 during a rebalance, whose timeout could still evict the member")
 
 // leftoverTimers is the time in which the timers may fire. The zero value means that there are none.
 type leftoverTimers struct{ from, until time.Time }
