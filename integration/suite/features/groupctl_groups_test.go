@@ -115,7 +115,7 @@ func TestGroupctlShowsGroupsOfAllTypesInFull(t *testing.T) {
 		return maps.Equal(found, map[string]string{g.share: "share", g.streams: "streams"}), fmt.Sprint(found)
 	})
 
-	commitAsMember(t, g.first, g.topic, g.classic, map[int32]int64{0: 2, 1: 3})
+	commitAsMember(t, g.first.Client, g.first.Client, g.topic, g.classic, map[int32]int64{0: 2, 1: 3})
 	for group, kind := range types {
 		var fields map[string]any
 		// Reading the offsets log can time out on a busy machine.
@@ -174,16 +174,16 @@ func TestGroupctlShowsGroupsOfAllTypesInFull(t *testing.T) {
 	fitsATerminal(t, ctl, g, leader)
 }
 
-// commitAsMember commits with the member ID and generation of a classic member.
-func commitAsMember(t *testing.T, member *harness.Reader, topic, group string, offsets map[int32]int64) {
+// commitAsMember commits through client, with the member ID and generation of a classic member.
+func commitAsMember(t *testing.T, client, member *kgo.Client, topic, group string, offsets map[int32]int64) {
 	t.Helper()
 	harness.Eventually(t, "the member commits", func() (bool, string) {
 		req := kmsg.NewPtrOffsetCommitRequest()
 		req.Group = group
-		req.MemberID, req.Generation = member.Client.GroupMetadata()
+		req.MemberID, req.Generation = member.GroupMetadata()
 		rt := kmsg.NewOffsetCommitRequestTopic()
 		rt.Topic = topic
-		if metadata, err := kadm.NewClient(member.Client).Metadata(t.Context(), topic); err == nil {
+		if metadata, err := kadm.NewClient(client).Metadata(t.Context(), topic); err == nil {
 			rt.TopicID = metadata.Topics[topic].ID
 		}
 		for p, at := range offsets {
@@ -192,7 +192,7 @@ func commitAsMember(t *testing.T, member *harness.Reader, topic, group string, o
 			rt.Partitions = append(rt.Partitions, rp)
 		}
 		req.Topics = append(req.Topics, rt)
-		resp, err := req.RequestWith(t.Context(), member.Client)
+		resp, err := req.RequestWith(t.Context(), client)
 		if err != nil {
 			return false, err.Error()
 		}
@@ -247,7 +247,7 @@ func TestGroupctlDumpsTheHistoryOfGroups(t *testing.T) {
 	g := startGroupsOfAllTypes(t, c)
 	leader, last := g.first.AwaitMembership(t, g.second)
 	other, _ := g.second.AwaitMembership(t)
-	commitAsMember(t, g.second, g.topic, g.classic, map[int32]int64{1: 3})
+	commitAsMember(t, g.second.Client, g.second.Client, g.topic, g.classic, map[int32]int64{1: 3})
 
 	history := func(group string) (inspect.OffsetsHistory, map[inspect.LogKind]int) {
 		t.Helper()
