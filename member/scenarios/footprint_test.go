@@ -46,7 +46,7 @@ func measureFootprint(t *testing.T, busy bool, consume func(*testing.T, []kgo.Op
 			consume(t, []kgo.Opt{kgo.SeedBrokers(cluster.ListenAddrs()...), kgo.Dialer(link.Dial), kgo.DisableClientMetrics()})
 		}()
 
-		pass(80)
+		pass(130) // until the fast heartbeats after the rebalance have ended
 		before := link.Counts()
 		pass(60)
 		after := link.Counts()
