@@ -67,8 +67,8 @@ func Elect(name string, cfg ElectionConfig) (*Election, error) {
 // Leader returns the leader as of this process's last rebalance. It returns
 // false if there is none, if that was this process and its term has ended, or if
 // the coordinator has been unresponsive for so long that the leader may have
-// changed. Processes learn of a change at different times, so use the fencing
-// token ([Leader.Fence]) to reject work by a former leader.
+// changed. Processes learn of a change at different times, so fence a former
+// leader's work with [Leader.Fence]; see [FencingToken].
 func (e *Election) Leader() (Leader, bool) {
 	leader, _ := e.leader()
 	return leader, leader.Member != ""

@@ -90,9 +90,9 @@ const (
 type OutOfRangeAction int
 
 const (
-	// OutOfRangeReset continues consuming, by default at the earliest available
-	// record. kgo.ConsumeResetOffset can select another position, but applies
-	// only if this member has not consumed any record of the partition yet.
+	// OutOfRangeReset continues where the log was truncated, or else at the earliest
+	// record. kgo.ConsumeResetOffset replaces the latter, unless retention overtook a
+	// partition that this member was consuming.
 	OutOfRangeReset OutOfRangeAction = iota
 	// OutOfRangeStop makes Run return [ErrOutOfRange] before any record past
 	// the gap is handled. The committed offset is unchanged, so the next Run

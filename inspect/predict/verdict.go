@@ -10,6 +10,7 @@ type Safety string
 
 const (
 	// Safe means that no step does harm, and that the model saw everything that this depends on.
+	// Partitions with one replica can still go offline; see [Verdict.Unreplicated].
 	Safe Safety = "SAFE"
 	// Unsafe means that a step can do harm.
 	Unsafe Safety = "UNSAFE"

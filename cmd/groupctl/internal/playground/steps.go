@@ -109,7 +109,7 @@ func groupStep(s scene) cue {
 	leader := g.leader()
 	if s.during(g.failedOver) {
 		return conclude("After the session timeout the coordinator picked %s, which ran the assignor and started Lead with a higher fencing token. "+
-			"A database that remembers the highest token can reject a former leader's writes.", leader.Name)
+			"A database in which each leader claims its job can reject a former leader's writes.", leader.Name)
 	}
 	if len(g.running()) > 1 {
 		return offer(Action{Do: Kill, Member: leader.Name}, "")

@@ -83,7 +83,7 @@ var claims = []claim{
 		return leads(r.member(0)) && fmt.Sprint(r.member(0).token) == r.values[2] && r.values[1] == r.Groups[0].Name
 	}},
 	{pattern: "After the session timeout the coordinator picked @, which ran the assignor and started Lead with a higher fencing token", holds: func(r reading) bool { return leads(r.member(0)) }},
-	{pattern: "A database that remembers the highest token can reject a former leader's writes", holds: always},
+	{pattern: "A database in which each leader claims its job can reject a former leader's writes", holds: always},
 	{pattern: "@ is the only running member, so no other member could take over", holds: func(r reading) bool { return where(r.Groups[0], runs) == r.values[0] }},
 	{pattern: "@ is @, but stays in @ until its session times out", holds: func(r reading) bool {
 		return r.member(0).Condition == Condition(r.values[1]) && !runs(r.member(0)) && r.member(0).joined
