@@ -32,9 +32,10 @@ const (
 
 // TestLeaderManual runs the samples of the pages on Lead and Elect, and follows their steps.
 func TestLeaderManual(t *testing.T) {
+	program := writeProgram(t, "report.go") // before the skip, so that CI notices a missing sample
 	cluster.Full(t)
 	t.Parallel()
-	l := newLab(t, ".", writeProgram(t, "report.go"))
+	l := newLab(t, ".", program)
 	for name, test := range map[string]func(*service){
 		"from Lead to Elect and back":       moveToElectAndBack,
 		"from Lead to Elect directly":       moveToElectDirectly,
@@ -172,8 +173,7 @@ func manualSample(t *testing.T, text string) string {
 // writeProgram fills a template in testdata with samples of the manual.
 func writeProgram(t *testing.T, name string) (path string) {
 	functions := template.FuncMap{
-		"sample":      func(text string) string { return manualSample(t, text) },
-		"withoutWait": func(code string) string { return strings.TrimSuffix(code, "<-ctx.Done()\n") },
+		"sample": func(text string) string { return manualSample(t, text) },
 		"withUpdate": func(statement, code string) string {
 			return regexp.MustCompile("UPDATE schedules[^`]*").ReplaceAllLiteralString(code, statement)
 		},
