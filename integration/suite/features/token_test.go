@@ -24,6 +24,7 @@ func TestTokenIsStoredByAFollowerWithoutChangingAnOffset(t *testing.T) {
 	c := cluster.Shared(t)
 	topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
 	client := harness.NewClient(t, c)
+	admin := kadm.NewClient(client)
 	log := harness.NewRecordLog()
 	onFollower := assign.Require("follower", func(c assign.Candidate) bool { return c.Member.Labels["role"] == "follower" })
 	var latest atomic.Int64
@@ -45,11 +46,33 @@ func TestTokenIsStoredByAFollowerWithoutChangingAnOffset(t *testing.T) {
 		})
 		return latest.Load()
 	}
+	awaitStored := func(token int64) (offsets map[int32]int64) {
+		offsets = make(map[int32]int64)
+		harness.Eventually(t, fmt.Sprintf("an offset stores the token %d", token), func() (bool, string) {
+			commits, err := admin.FetchOffsets(t.Context(), group)
+			var highest int64
+			for partition, commit := range commits[topic] {
+				offsets[partition] = commit.At
+				_, stored := memberbytes.OffsetMetadata(commit.Metadata).Fence()
+				highest = max(highest, stored)
+			}
+			return highest >= token, fmt.Sprint(commits, err)
+		})
+		return offsets
+	}
 
+	var initial kadm.Offsets
+	for partition := range int32(partitions) {
+		initial.AddOffset(topic, partition, 0, -1)
+	}
+	if err := harness.CommitOffsets(t.Context(), admin, group, initial); err != nil {
+		t.Fatal(err)
+	}
 	static := kgo.InstanceID("leader") // so that it leads again after its restart
 	leader := start("leader", static)
 	first := awaitTokenAbove(0)
 	follower := start("follower")
+	awaitStored(first) // or that commit could race with the test's own
 	harness.Produce(t, c, topic, records)
 	harness.Eventually(t, "all records are committed", func() (bool, string) {
 		sum := harness.CommittedSum(t, c, group)
@@ -63,18 +86,7 @@ func TestTokenIsStoredByAFollowerWithoutChangingAnOffset(t *testing.T) {
 	leader.MustClose(t)
 	start("leader", static)
 	second := awaitTokenAbove(first)
-	got := make(map[int32]int64)
-	harness.Eventually(t, fmt.Sprintf("an offset stores the token %d", second), func() (bool, string) {
-		commits, err := kadm.NewClient(client).FetchOffsets(t.Context(), group)
-		var highest int64
-		for partition, commit := range commits[topic] {
-			got[partition] = commit.At
-			_, token := memberbytes.OffsetMetadata(commit.Metadata).Fence()
-			highest = max(highest, token)
-		}
-		return highest >= second, fmt.Sprint(commits, err)
-	})
-	if !maps.Equal(got, want) {
+	if got := awaitStored(second); !maps.Equal(got, want) {
 		t.Errorf("got the offsets %v, want %v", got, want)
 	}
 	if follower.Leading() {
