@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -137,7 +138,47 @@ func TestAConversionAfterAnInterruptedRebalanceStopsTheHandlersOfAWaitingOwner(t
 	})
 }
 
-// The same holds for an owner that never saw the first attempt of the rebalance, because its JoinGroup response was lost.
+// If the owner's JoinGroup arrives after the conversion, it succeeds. The owner must not drain and commit then.
+func TestAConversionAfterAnInterruptedRebalanceStopsTheHandlersOfALateOwner(t *testing.T) {
+	simulate(t, Setup{}, func(t *T, c *Cluster) {
+		const late = 20 * time.Second
+		c.handling.allowed = func(string, string, string) time.Duration { return late }
+		host := c.Host("a")
+		planning := make(chan struct{})
+		delayPlan := sync.OnceFunc(func() {
+			close(planning)
+			time.Sleep(2 * time.Second)
+			host.DelayJoins(late)
+		})
+		var cfg member.Config
+		cfg.OnPlan = func(_ context.Context, r member.Rebalance) (assign.Plan, error) {
+			if len(r.Problem.Members) > 1 {
+				delayPlan()
+			}
+			return r.Proposed, nil
+		}
+		var causes capture.Events[error]
+		owner := host.JoinPartitions(cfg, Stateful{Close: func(_ context.Context, cause error) error {
+			causes.Add(cause)
+			return nil
+		}})
+		time.Sleep(10 * time.Second)
+		follower := c.Host("b").JoinPartitions(member.Config{}, Stateful{})
+		<-planning
+		third := c.Host("c").JoinPartitions(member.Config{}, Stateful{})
+		time.Sleep(5 * time.Second)
+		converter := c.Host("d").JoinPartitions(member.Config{GroupProtocol: member.ConsumerProtocol}, Stateful{})
+		time.Sleep(late)
+
+		awaitOwned(t, 1, owner, follower, third, converter)
+		lost := causes.Where(func(cause error) bool { return errors.Is(cause, member.ErrLost) })
+		if len(lost) != 4 {
+			t.Errorf("got the causes %v, want ErrLost for all 4 partitions", causes.All())
+		}
+	})
+}
+
+// This owner never saw the first attempt of the rebalance, because its JoinGroup response was lost.
 func TestAConversionAfterAnInterruptedRebalanceStopsTheHandlersOfAnOwnerThatMissedIt(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		host := c.Host("a")

@@ -64,10 +64,10 @@ func (s State) MayBeReadmitted(generation int32) bool {
 //
 // After a failed or missed SyncGroup, the coordinator has an assignment that the member never saw, or has cleared all
 // assignments. After a conversion back to the classic protocol, it has the broker's target assignment.
-func (s State) ConversionMayFreePartitions() bool {
-	syncFailed := s.Syncing != s.Synced
-	return syncFailed || s.mayHaveJoined || s.wasConverted
-}
+func (s State) ConversionMayFreePartitions() bool { return s.MissedSync() || s.wasConverted }
+
+// MissedSync reports whether the member may have joined a generation without completing its SyncGroup.
+func (s State) MissedSync() bool { return s.Syncing != s.Synced || s.mayHaveJoined }
 
 // AssignedByBroker reports whether a classic member's last JoinGroup response named no leader.
 func (s State) AssignedByBroker() bool { return s.Protocol != Consumer && s.JoinedAs == Converted }

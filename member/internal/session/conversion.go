@@ -29,6 +29,17 @@ func (s *Session) joinInterrupted() {
 	}
 }
 
+// endJoin handles a successful JoinGroup. One that arrives after the conversion is not interrupted, but the member's
+// partitions may be gone all the same.
+func (s *Session) endJoin(serverSide bool) {
+	before := s.membership.State()
+	isNewlyConverted := serverSide && before.JoinedAs == membership.Classic
+	if isNewlyConverted && before.MissedSync() {
+		s.Suspend(errJoinInterrupted)
+	}
+	s.membership.EndJoin(serverSide)
+}
+
 // beginSync records a SyncGroup request, or rejects it if the member may have been evicted unnoticed.
 //
 // A group with server-side assignment evicts a member whose JoinGroup is late, but then silently admits
