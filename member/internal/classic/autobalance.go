@@ -13,6 +13,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/faults"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
+	"github.com/groupkit/groupkit/member/internal/replan"
 	"github.com/groupkit/groupkit/member/internal/request"
 )
 
@@ -143,13 +144,10 @@ func readInterval(topics []assign.Topic) time.Duration {
 // readLoad passes the end offsets and commits of the topics to the policy.
 func (g *Group) readLoad(ctx context.Context, topics []assign.Topic, timeout time.Duration) error {
 	reading := make(autobalance.Reading, len(topics))
-	var parts []kgox.TopicPartition
+	parts := replan.PartitionsOf(topics)
 	for _, t := range topics {
 		delayed := g.cfg.Owner.RetryDelay != nil && g.cfg.Owner.RetryDelay(t.Name) > 0
 		reading[t.Name] = slices.Repeat([]autobalance.Sample{{End: -1, Committed: -1, Delayed: delayed}}, int(max(t.Partitions, 0)))
-		for n := range t.Partitions {
-			parts = append(parts, kgox.TP(t.Name, n))
-		}
 	}
 	sample := func(tp kgox.TopicPartition) *autobalance.Sample {
 		if samples := reading[tp.Topic]; tp.Partition >= 0 && int(tp.Partition) < len(samples) {

@@ -50,7 +50,7 @@ func (c Classic) Heartbeat(ctx context.Context, member string) (sent time.Time, 
 // The heartbeat counts only during that rebalance, and only for the session. In a stable group, or one with
 // server-side assignment, the member's partitions may have moved without its knowledge.
 func (c Classic) guess(ctx context.Context, member string, generation int32) (sent time.Time, result error) {
-	resp, err := c.Route.Renew(ctx, c.newRequest(member, generation))
+	resp, err := c.Route.Renew(ctx, NewHeartbeat(c.Settings, member, generation))
 	if err != nil {
 		return sent, err
 	}
@@ -130,19 +130,20 @@ func (c Classic) send(ctx context.Context, member string, to sender) (sent time.
 	if id != member {
 		return sent, ErrLost // the client has rejoined under another ID
 	}
-	resp, err := to(ctx, c.newRequest(id, generation))
+	resp, err := to(ctx, NewHeartbeat(c.Settings, id, generation))
 	if err != nil {
 		return sent, err
 	}
 	return resp.Sent, c.Interpret(generation, heartbeatResult(errorCode(resp), generation))
 }
 
-func (c Classic) newRequest(member string, generation int32) *kmsg.HeartbeatRequest {
+// NewHeartbeat returns the heartbeat request of a classic member.
+func NewHeartbeat(s kgox.Settings, member string, generation int32) *kmsg.HeartbeatRequest {
 	req := kmsg.NewPtrHeartbeatRequest()
-	req.Group = c.Settings.Group
+	req.Group = s.Group
 	req.MemberID = member
 	req.Generation = generation
-	req.InstanceID = c.Settings.InstanceID()
+	req.InstanceID = s.InstanceID()
 	return req
 }
 

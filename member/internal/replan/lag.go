@@ -47,7 +47,7 @@ type consumedLog struct {
 
 // Sample records the end offsets of the topics, and forgets all other topics. Call it every [SampleInterval].
 func (l *Lag) Sample(ctx context.Context, c *channel.Channel, topics []assign.Topic) {
-	parts := partitionsOf(topics)
+	parts := PartitionsOf(topics)
 	l.record(parts, offsets(ctx, c, parts, kgox.AtEnd))
 }
 
@@ -76,7 +76,7 @@ func (l *Lag) record(parts []kgox.TopicPartition, ends map[kgox.TopicPartition]i
 
 // Weights returns the weights of all partitions of the topics.
 func (l *Lag) Weights(ctx context.Context, c *channel.Channel, topics []assign.Topic) (map[string][]float64, error) {
-	parts := partitionsOf(topics)
+	parts := PartitionsOf(topics)
 	if len(parts) == 0 {
 		return nil, nil
 	}
@@ -163,7 +163,8 @@ func offsets(ctx context.Context, c *channel.Channel, parts []kgox.TopicPartitio
 	return request.Offsets(ctx, c, parts, at, kgox.IsolationOf(c.Client()), request.ListTimeout)
 }
 
-func partitionsOf(topics []assign.Topic) (parts []kgox.TopicPartition) {
+// PartitionsOf lists all partitions of the topics.
+func PartitionsOf(topics []assign.Topic) (parts []kgox.TopicPartition) {
 	for _, topic := range topics {
 		for p := range topic.Partitions {
 			parts = append(parts, kgox.TP(topic.Name, p))
