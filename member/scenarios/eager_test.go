@@ -112,7 +112,7 @@ func TestEagerMayDifferBetweenTheLeaderAndThePreviousOwner(t *testing.T) {
 	}
 }
 
-// A handler that the member opens after it has rejoined may be closed with ErrNotStarted, and has no state to save.
+// The member may already be opening the lost handlers again. Those are closed with ErrNotStarted, and have no state to save.
 func TestEagerFollowerThatWasRemovedLosesItsPartitions(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 4)
