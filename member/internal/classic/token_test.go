@@ -157,6 +157,23 @@ func TestTokenIsRaisedAfterItsAnnouncement(t *testing.T) {
 	}
 }
 
+// A leader without partitions cannot store the raised token, so its successor would repeat it.
+func TestTokenThatWasRaisedIsAnnouncedBeforeTheTermBegins(t *testing.T) {
+	inProcess(t, func(t *testing.T, p *process) {
+		p.config.Announce = true
+		p.storeToken("gone", fastToken)
+		p.Reply(kmsg.OffsetFetch, reply{Err: kerr.UnstableOffsetCommit}, reply{})
+		p.Reply(kmsg.SyncGroup, reply{}, reply{Delay: slow})
+		p.start()
+		pass(slow - time.Millisecond)
+		if p.Leading() {
+			t.Error("the term has begun, want it to wait for the second SyncGroup")
+		}
+		pass(slow)
+		p.wantToken(fastToken + 1)
+	})
+}
+
 func TestTokenMustBeConfirmedBeforeTheTermBegins(t *testing.T) {
 	unavailable := reply{Err: kerr.UnstableOffsetCommit}
 	for name, obstruct := range map[string]func(*process){
