@@ -15,7 +15,7 @@
 set -euo pipefail
 source "$(dirname "$0")/linux.sh"
 count=${SEEDS:-} default_count=20
-flags=(-test.run 'TestNeverWorseThanKgo$' -strict=false -subject "${SUBJECT:-member}" -phase "${PHASE:-0}")
+flags=(-test.run 'TestNeverWorseThanKgo$' -subject "${SUBJECT:-member}" -phase "${PHASE:-0}")
 source "$(dirname "$0")/seeds.sh"
 
 sort -k2n "$results" | awk -F ' [|] ' -v subject="${SUBJECT:-member}" -v seconds=$(($(date +%s) - began)) '
@@ -27,7 +27,7 @@ sort -k2n "$results" | awk -F ' [|] ' -v subject="${SUBJECT:-member}" -v seconds
   BEGIN { split("handled,s longest,redelivered,requests,dials", measures, ",") }
   /^seed / {
     split($1, words, /:? /)
-    verdict = words[3] == "worse" || !/FAILED$/ ? words[3] : "broken"
+    verdict = /FAILED$/ ? "broken" : words[3]
     seeds++; count[verdict]++; list[verdict] = list[verdict] (count[verdict] > 1 ? "," : " ") words[2]
     if (verdict != "ok" && verdict != "worse") next
     compared++

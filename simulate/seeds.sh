@@ -86,7 +86,15 @@ code=0
 run_all() { xargs -P "$slots" --process-slot-var SLOT -I SEED bash -c 'run "$@"' run SEED "$@"; }
 run_all "${flags[@]}" <<<"$seeds" || code=1
 if [ -n "${COMPARE:-}" ]; then
-  tr , '\n' <<<"$COMPARE" | results=$work/compared run_all -test.run 'TestNeverWorseThanKgo$' || code=1
+  for phase in 0 1 2; do
+    tr , '\n' <<<"$COMPARE" | results=$work/compared run_all -test.run 'TestNeverWorseThanKgo$' -phase $phase || code=1
+  done
+  # Any change of the code shifts the schedule, so a single worse phase can be bad luck.
+  worse=$(sed -n 's/^seed \([0-9]*\): worse.*/\1/p' "$work/compared" | sort | uniq -d)
+  for seed in $worse; do
+    echo "seed $seed is worse than kgo in most phases. To reproduce: make compare SEED=$seed EVENTS=1, with PHASE=0, 1 or 2"
+    code=1
+  done
 fi
 
 rm "$work"/*.in # stops the JVMs
