@@ -40,6 +40,12 @@ var known = []difference{
 		likePlainEach: fates,
 	},
 	{
+		sentence:      oneAttemptMovesMore + ". Each of them takes a call of its own",
+		programs:      "style=.*-each one-attempt=true fault=quota",
+		likePlainEach: []measureName{writes},
+		largest:       measurements{calls: 4000}, // once per record
+	},
+	{
 		sentence:      oneAttemptMovesMore,
 		programs:      "stateful=true style=(produce|each) one-attempt=true " + failingDestination,
 		likePlainEach: fates,
