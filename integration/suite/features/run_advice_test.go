@@ -15,7 +15,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-func TestAdviceCuresARejectedDeadLetterRecord(t *testing.T) {
+func TestAdviceCuresAnUnwritableDeadLetterRecord(t *testing.T) {
 	t.Parallel()
 	for _, config := range []struct {
 		name, wrong, right string
@@ -29,10 +29,11 @@ func TestAdviceCuresARejectedDeadLetterRecord(t *testing.T) {
 			c := cluster.Shared(t)
 			source, group := harness.NewTopic(t, c, 1), harness.UniqueName(t, "group")
 			dead := harness.NewTopicWith(t, c, 1, map[string]string{config.name: config.wrong})
-			keyless := &kgo.Record{Topic: source, Value: make([]byte, 5000)}
-			_, _ = rand.NewChaCha8([32]byte{}).Read(keyless.Value)
+			// Without a key, a partition leader that learns late of the new cleanup.policy would reject the record.
+			record := &kgo.Record{Topic: source, Key: []byte("key"), Value: make([]byte, 5000)}
+			_, _ = rand.NewChaCha8([32]byte{}).Read(record.Value)
 			client := harness.NewClient(t, c)
-			if err := client.ProduceSync(t.Context(), keyless).FirstErr(); err != nil {
+			if err := client.ProduceSync(t.Context(), record).FirstErr(); err != nil {
 				t.Fatal(err)
 			}
 			m := harness.StartHandler(t, c, group, source, "member", func(cfg *member.Config) {
