@@ -39,8 +39,8 @@ type PartitionStatus struct {
 	// If several calls are in flight ([ByKey]), it refers to the oldest.
 	Since time.Time
 
-	// Stalled is true if the partition has exceeded a limit under
-	// [Config.StallTimeout] or [Config.StartTimeout], or if the brokers are
+	// Stalled is true if the partition has made no progress for too long (see
+	// [Config.StallTimeout] and [Config.StartTimeout]), or if the brokers are
 	// rejecting its dead-letter or retry records.
 	Stalled bool
 
