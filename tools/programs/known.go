@@ -42,8 +42,7 @@ var known = []difference{
 	{
 		sentence:      oneAttemptMovesMore + ". Each of them takes a call of its own",
 		programs:      "style=.*-each one-attempt=true fault=quota",
-		likePlainEach: []measureName{writes},
-		largest:       measurements{calls: 4000}, // once per record
+		likePlainEach: []measureName{calls, writes},
 	},
 	{
 		sentence:      oneAttemptMovesMore,

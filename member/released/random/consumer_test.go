@@ -24,7 +24,7 @@ type consumer struct {
 	program
 	store *store
 
-	calls      atomic.Int64 // of handlers that the member does not recognize as Each or Sink
+	calls      atomic.Int64 // of a wrapper, a batch handler, or the function of a plain Each
 	background sync.WaitGroup
 }
 
@@ -100,10 +100,13 @@ func (c *consumer) handler(m *member.Member) member.Handler {
 	case loop:
 		return c.wrap(c.writeInLoop)
 	case each:
-		if c.onInterrupt != neverChecks {
-			return member.Each(c.prepareAndWrite)
-		}
-		return member.Each(c.writeOne)
+		return member.Each(func(ctx context.Context, r *kgo.Record) error {
+			c.calls.Add(1)
+			if c.onInterrupt != neverChecks {
+				return c.prepareAndWrite(ctx, r)
+			}
+			return c.writeOne(ctx, r)
+		})
 	case logged:
 		return c.wrap(member.Each(c.writeOne))
 	case swallowing:
