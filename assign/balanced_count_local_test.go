@@ -10,6 +10,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 func TestRacksFirstIsOptimal(t *testing.T) {
@@ -64,6 +65,7 @@ func wantAsLocal(t *testing.T, g assign.Group, plan, other assign.Plan) {
 }
 
 func TestRacksFirstIsAsLocalAsFranzGo(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for r := range randomtest.Cases(t, 1000) {
 		g := randomFleet(r)
 		ours := mustAssign(t, assign.Balanced{RacksFirst: true, IgnoreTopics: true}, g)

@@ -11,6 +11,7 @@ import (
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/assign/assigntest"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 var sampleRules = map[string]func(assign.Candidate) bool{
@@ -94,6 +95,7 @@ func TestPreferYieldsToPinsAndCoPartitioning(t *testing.T) {
 }
 
 func TestPreferMovesFewPartitionsInADeploy(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for r := range randomtest.Cases(t, 3) {
 		for _, g := range []assign.Group{fleet(12, 1, 120), fleet(12, 5, 64), fleet(12, 30, 4)} {
 			usual, _ := deploy(t, r, assign.CooperativeSticky(), g)

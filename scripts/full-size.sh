@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# full-size.sh FLAGS... runs the tests that call randomtest.Size, of which `make test` runs only a sample.
+# full-size.sh FLAGS... runs the tests that `make test` skips (slowtest.SkipIfShort) or only samples (randomtest.Size).
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source scripts/functions.sh
-ONLY='' functions 'randomtest[.]Size[(]' |
+ONLY='' functions 'slowtest[.]SkipIfShort[(]|randomtest[.]Size[(]' |
   while read -r folder tests; do echo "-run=^(${tests// /|})\$ ./$folder"; done |
   xargs -n 2 -P 2 scripts/gotest.sh "$@"

@@ -113,7 +113,7 @@ jobs:
           GOTOOLCHAIN: local
 
   platforms:
-    name: Short tests (${{ matrix.runner }})
+    name: Unit tests (${{ matrix.runner }})
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
     strategy:
@@ -129,7 +129,7 @@ jobs:
         with:
           go-version: "1.27"
           check-latest: true
-      - run: go test -short -tags synctests -timeout 30m ./...
+      - run: go test -tags synctests -timeout 30m ./...
 
   franz-go:
     name: Newest franz-go and Go

@@ -9,11 +9,14 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // A program that imports the library neither compiles nor downloads the modules that only groupctl
 // needs. It reads only their go.mod files.
 func TestImportersDoNotDependOnGroupctlModules(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	if _, err := exec.LookPath("go"); err != nil {
 		t.Skip("a test binary that was built elsewhere cannot run the go command:", err)
 	}

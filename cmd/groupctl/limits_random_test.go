@@ -11,6 +11,7 @@ import (
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // A lagCheck is a command line with one limit or both.
@@ -49,8 +50,9 @@ func (c lagCheck) isExceededBy(lag int64, age time.Duration) bool {
 }
 
 func TestLimitsOnGeneratedGroups(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	var caught, caughtUp, unknown int
-	for r := range randomtest.Cases(t, randomtest.Size(60, 300)) {
+	for r := range randomtest.Cases(t, 300) {
 		g := drawGroup(r)
 		checks := drawChecks(r)
 		kafkatest.InVirtualTime(t, func(t *testing.T) {

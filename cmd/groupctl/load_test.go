@@ -13,12 +13,14 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 )
 
 // Two members handle one record at a time, in 200 ms. The two partitions of one member get three
 // records per second each, and those of the other get one.
 func TestAGroupWithAutoBalance(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := cluster{kafkatest.NewCluster(t, kfake.SeedTopics(4, "orders"), kfake.SeedTopics(50, "__consumer_offsets"))}
 		ctx, stop := context.WithCancel(context.Background())

@@ -12,6 +12,7 @@ import (
 
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 func TestOffsetsLoadUsage(t *testing.T) {
@@ -26,6 +27,7 @@ func TestOffsetsLoadUsage(t *testing.T) {
 }
 
 func TestOffsetsLoadShowsTheBusiestGroups(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t)
 		// During the next sample, group-N writes N records.

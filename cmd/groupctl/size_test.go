@@ -13,11 +13,12 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/internal/testutil/growthtest"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
-	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // A group of up to 200 members with 5,000 partitions of one topic.
 func TestTenTimesTheMembersTakeTenTimesTheWork(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, args := range [][]string{
 		{"group", "describe", "group-0", "--partitions"},
 		{"group", "explain", "group-0", "--for", "3s"},
@@ -25,7 +26,7 @@ func TestTenTimesTheMembersTakeTenTimesTheWork(t *testing.T) {
 		{"watch", "groups", "group-0", "--for", "29.3s", "--rate", "1000"},
 	} {
 		t.Run(args[1], func(t *testing.T) {
-			growthtest.TenTimes(t, randomtest.Size(5, 10), 20, func(t *testing.T, members int, work *growthtest.Work) {
+			growthtest.TenTimes(t, 10, 20, func(t *testing.T, members int, work *growthtest.Work) {
 				kafkatest.InVirtualTime(t, func(t *testing.T) {
 					crowd := kafkatest.Crowd{Groups: 1, Members: members, Topics: 1, Partitions: 25 * members}
 					fake := cluster{kafkatest.NewCluster(t, crowd.Seed(), kfake.SeedTopics(50, "__consumer_offsets"))}

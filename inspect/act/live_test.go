@@ -18,6 +18,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/act"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -112,6 +113,7 @@ func plannedLive(t *testing.T, actor *act.Actor, position act.Position) (plan in
 }
 
 func TestResetLive(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, protocol := range map[string]member.Protocol{
 		"cooperative":        {Assignor: assign.Balanced{}},
 		"cooperative-sticky": {Assignor: assign.Balanced{}, Name: "cooperative-sticky"},

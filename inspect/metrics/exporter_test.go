@@ -24,6 +24,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/metrics"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/internal/testutil/leaktest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 func TestMain(m *testing.M) { leaktest.VerifyTestMain(m) }
@@ -403,6 +404,7 @@ func TestADeletedGroupHasNoSeries(t *testing.T) {
 
 // Counts broker requests for 1,000 lagging groups under constant scraping.
 func TestRequestRateIsLimited(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t)
 		produce(t, fake, 3)

@@ -13,9 +13,11 @@ import (
 	"github.com/groupkit/groupkit/inspect/metrics"
 	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 func TestZooKeeperOutageKeepsTheTimeUntilLoss(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	outage, want := 45*time.Minute, 2
 	if os.Getenv("GROUPKIT_FULL") != "" {
 		outage, want = 6*time.Hour, 4

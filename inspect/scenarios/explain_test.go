@@ -18,6 +18,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/explain"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // countFindCoordinator counts the requests that could create __consumer_offsets.
@@ -267,6 +268,7 @@ func describeModern(fake *kafkatest.Cluster, group string, epoch int32, ids ...s
 
 // Every epoch writes a target per member, which pushes the member records beyond the read limit.
 func TestExplainKnowsTheMembersOfALargeGroup(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	t.Parallel()
 	const count, epochs = 400, 27
 	var ids []string
@@ -338,6 +340,7 @@ func TestExplainKnowsTheMembersOfALargeGroup(t *testing.T) {
 
 // During a gradual scale-down, the leaving members joined before the part of the log that is read.
 func TestExplainReconstructsEarlierMembers(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		const count, epochs = 400, 28

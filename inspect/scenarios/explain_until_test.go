@@ -14,6 +14,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/explain"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // announcedRecord returns a generation of one member, with the user data that release 0.14.0 announces.
@@ -29,6 +30,7 @@ func announcedRecord(generation int32, reason string) kgo.Record {
 }
 
 func TestExplainUntilSeeksPastABusyNeighbor(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "orders", "__consumer_offsets"))

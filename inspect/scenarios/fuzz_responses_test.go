@@ -18,11 +18,13 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // All brokers corrupt, truncate and replace well-framed responses of every type that inspect
 // decodes. Nothing may panic, miss its deadline or use unbounded memory.
 func TestResponsesWithRandomBytes(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(3, "orders"), kfake.SeedTopics(50, offsetsTopic), kfake.SeedTopics(2, "__transaction_state"), kfake.SeedTopics(2, "__share_group_state"))

@@ -16,6 +16,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // method is one Inspector method under test, with the requests that it sends.
@@ -34,6 +35,7 @@ func outcome[T any](a inspect.Answer[T], err error, complete bool) ([]inspect.Pr
 // must be reported before the deadline. The result must be complete if responses are merely slow,
 // or if another broker can serve the request.
 func TestBrokersThatMisbehave(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		const allowed = 20 * time.Second

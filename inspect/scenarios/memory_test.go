@@ -22,6 +22,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/internal/testutil/virtualtime"
 )
 
@@ -50,6 +51,7 @@ type cost struct {
 // The reduced cluster runs in the child in virtual time, so its memory counts too. The full one
 // runs in the parent, over TCP.
 func TestMemoryOfManyGroupsAndPartitions(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	virtualtime.Require(t)
 	if task := os.Getenv(memoryTask); task != "" {
 		runMemoryTask(t, task)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 const (
@@ -75,6 +76,7 @@ func liveHeap() uint64 {
 
 // The live heap, sampled at every page request, must not exceed the final rows plus a few pages.
 func TestPartitionsRetainFewPages(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		if os.Getenv(aloneVariable) == "" {
 			// Run in a child process, so that the heap has nothing from other tests.

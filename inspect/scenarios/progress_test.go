@@ -15,11 +15,13 @@ import (
 	"github.com/groupkit/groupkit/inspect/explain"
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // A member that commits nothing owns orders-0. Watch, Explain and DescribeGroups must agree on
 // whether records are waiting for it, and why.
 func TestAllViewsAgreeOnProgress(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	t.Parallel()
 	type step func(t *testing.T, fake *kafkatest.Cluster)
 	write := func(t *testing.T, fake *kafkatest.Cluster) { fill(t, fake, "orders", 0, 2) }

@@ -14,6 +14,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 func TestNoBrokerResponds(t *testing.T) {
@@ -71,6 +72,7 @@ func TestNoBrokerResponds(t *testing.T) {
 }
 
 func TestConnectionErrorNamesTheClientSecurity(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	address := kafkatest.BadBrokers(t)["hangs up"] // a real socket, because kgo uses its own dialer for TLS
 	plain := plain.Auth{User: "a", Pass: "b"}.AsMechanism()
 	for want, options := range map[string][]kgo.Opt{

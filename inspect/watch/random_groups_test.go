@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // randomGroups simulates a coordinator and its log. Its groups are created,
@@ -165,6 +166,7 @@ func (w *randomGroups) describe(poll GroupsLook) GroupsLook {
 // random. Each event must follow from the previous ones, and together they must
 // reproduce the final state.
 func TestRandomGroupLifecycles(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	kinds := map[string]int{}
 	for random := range randomtest.Cases(t, 250) {
 		logged := random.IntN(2) == 0

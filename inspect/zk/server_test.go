@@ -14,11 +14,13 @@ import (
 	"github.com/groupkit/groupkit/inspect/zk"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/internal/testutil/leaktest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 func TestMain(m *testing.M) { leaktest.VerifyTestMain(m) }
 
 func TestUnresponsiveOrFaultyServer(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	bad := kafkatest.BadBrokers(t)
 	frame := func(words ...uint32) func(net.Conn) {
 		return func(conn net.Conn) {

@@ -10,6 +10,7 @@ import (
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/assign/assigntest"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // rebalance applies a's plan to g, and returns its statistics. Unowned partitions count as moved.
@@ -51,6 +52,7 @@ func deployNewTopic(r *rand.Rand, changed func(assign.Group)) assign.Group {
 }
 
 func TestDefaultLeavesNoTopicUnevenAfterADeploy(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	uneven, moves := make(map[assign.Assignor]int), make(map[assign.Assignor]int)
 	for r := range randomtest.Cases(t, 500) {
 		seed := r.Uint64()
@@ -74,6 +76,7 @@ func TestDefaultLeavesNoTopicUnevenAfterADeploy(t *testing.T) {
 
 // CooperativeSticky is the default of release 0.14.0.
 func TestDefaultSettlesWithOtherLeaders(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for r := range randomtest.Cases(t, 100) {
 		leaders := []assign.Assignor{Default(false), assign.CooperativeSticky()}
 		deployNewTopic(r, func(g assign.Group) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -34,6 +35,7 @@ func (w *world) keyedTraffic(perSecond, keys int, d time.Duration) {
 }
 
 func TestOutageCostsAtMostTwoCallsPerPartitionInTenSeconds(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, c := range map[string]struct {
 		order   member.Order
 		handler func(member.Handler) member.Handler

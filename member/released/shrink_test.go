@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -30,6 +31,7 @@ func counted(calls *counter, next member.Handler) member.Handler {
 
 // A plain Each takes 10 s.
 func TestShrinkingLetsACheapWrapperRepeatUnderTwoPercent(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, interval := range map[string]int{"one bad record": 4990, "0.1%": 1000, "10%": 10} {
 		t.Run(name, func(t *testing.T) {
 			run(t, 1, func(w *world) {

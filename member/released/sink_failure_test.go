@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -33,6 +34,7 @@ func deciding(decision member.Decision) member.Config {
 }
 
 func TestSinkWithRetryTopicsKeepsUp(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, oneIn := range []int{19, 5} {
 		run(t, 12, func(w *world) {
 			cfg := deciding(member.DeadLetter)
@@ -62,6 +64,7 @@ func TestSinkDeadLettersARunOfBadRowsAtTheFirstStepOfItsBackoff(t *testing.T) {
 
 // Each partition gets one record per second, and 24 of them fail.
 func TestSinkKeepsHealthyPartitionsGoing(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	run(t, 30, func(w *world) {
 		w.start(deciding(member.Retry), w.sink(member.SinkConfig{}, new(counter), rejectRows(func(id int) bool { return id >= 600 && id%30 < 24 })))
 		longest := 0
@@ -95,6 +98,7 @@ func TestSinkClearsABacklogUnderARateLimit(t *testing.T) {
 }
 
 func TestSinkSkipsLittleInAnOutage(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for attempts, limit := range map[int]int{1: 15, 5: 3} {
 		run(t, 50, func(w *world) {
 			w.produce(5000)

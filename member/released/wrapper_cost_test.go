@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -115,6 +116,7 @@ func TestWrapperCostPerTenantKeepsUp(t *testing.T) {
 
 // Calls of a quarter of the timeout could not keep up with either.
 func TestWrapperCostKeepsUpNearItsTimeout(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, c := range map[string]struct {
 		perTenant time.Duration
 		tenants   int

@@ -16,6 +16,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -49,6 +50,7 @@ func runAutoBalanced(t *testing.T, k *membertest.Kafka, cfg member.Config, takes
 }
 
 func TestAutoBalanceRelievesASlowMember(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, concurrency := range map[string]int{"Concurrency": 1, "hidden pool": 0} {
 		t.Run(name, func(t *testing.T) {
 			if concurrency > 0 && os.Getenv("GROUPKIT_FULL") == "" {
@@ -162,6 +164,7 @@ func (sleeper) Handle(_ context.Context, records []*kgo.Record) error {
 }
 
 func TestAutoBalanceRespectsOtherOptions(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	membertest.Test(t, func(t *testing.T, k *membertest.Kafka) {
 		k.CreateTopic("t", 6)
 		k.CreateTopic("u", 6)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -280,6 +281,7 @@ func TestOutputThatFailsAfterItsFunctionReturnedIsAFailure(t *testing.T) {
 }
 
 func TestAQuietPartitionGetsItsTurn(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	const busy, perRecord = 16, 20 * time.Millisecond
 	for name, c := range map[string]struct {
 		maxBatch int

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -61,6 +62,7 @@ func TestALargeFetchIsNotTrimmedForAFastHandler(t *testing.T) {
 
 // kgo forgets in a rewind that it has consumed the partition, and would reset it to the end.
 func TestATrimmedPartitionContinuesAtTheLogStartAfterRetention(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		const start, end = 29_000, 30_000
 		kafka.CreateTopic("t", 2)

@@ -25,6 +25,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/greynet"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/transact"
 )
@@ -44,10 +45,11 @@ func TestClusterChangesUnderTraffic(t *testing.T) {
 // New connections fail or reach the wrong broker for minutes. No good record may reach OnFailure, and afterwards
 // the members, Lead, an election and the exporter must work again, as a plain kgo consumer does.
 func TestClusterChangesToConnections(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	styles := []copyStyle{copyWithProduce, copyWithProduceSync, copyWithTransact}
 	faults := []kafkatest.CredentialFault{kafkatest.RefusedLogin, kafkatest.FailingProvider, kafkatest.UntrustedCertificate, misrouted}
 	for i, fault := range faults {
-		for j := range randomtest.Size(1, 2*len(styles)) {
+		for j := range 2 * len(styles) {
 			style := styles[(i+j)%len(styles)]
 			quiet := (i+j)%2 == 0
 			t.Run(fmt.Sprintf("%s,%s,quiet=%t", fault, style, quiet), func(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -118,6 +119,7 @@ func TestAMissingDeadLetterTopicIsReportedAtTheStart(t *testing.T) {
 // A batch handler fails on a few records. OnFailure decides once for the rest of the batch; the good records
 // are still handled, in order.
 func TestOnlyTheBadRecordsOfABatchAreSkippedOrDeadLettered(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	bad := []string{"100", "101", "999"}
 	handlers := map[string]func(*[]string) member.Handler{
 		"with Progress": func(stored *[]string) member.Handler {

@@ -11,12 +11,14 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 )
 
 // If the coordinator restarts within the session timeout, memberships, handlers and terms all continue, with
 // one broker or three.
 func TestMembershipSurvivesACoordinatorRestart(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, c := range map[string]struct {
 		brokers  int
 		members  int // more with three brokers, because kgo's behavior depends on which broker it contacts first

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -85,6 +86,7 @@ func timeToStop(t *testing.T, m *membertest.Member) time.Duration {
 }
 
 func TestByKeyRedeliversNothingAfterAMove(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		g := newGaps(kafka)
 		cfg := member.Config{Client: []kgo.Opt{kgo.HeartbeatInterval(20 * time.Millisecond)}}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -60,6 +61,7 @@ func withEager(eager bool) member.Config {
 }
 
 func TestEagerCanChangeInADeploy(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, wasEager := range map[string]bool{"removed": true, "added": false} {
 		t.Run(name, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
@@ -92,6 +94,7 @@ func TestEagerCanChangeInADeploy(t *testing.T) {
 }
 
 func TestEagerMayDifferBetweenTheLeaderAndThePreviousOwner(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, leaderIsEager := range map[string]bool{"eager leader": true, "cooperative leader": false} {
 		t.Run(name, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {

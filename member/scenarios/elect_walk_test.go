@@ -19,6 +19,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/greynet"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -250,6 +251,7 @@ func (w *simulation) settle() {
 // overlap. A candidate with the highest priority leads in the end, all state changes are allowed, and no
 // goroutine leaks.
 func TestElectionUnderRandomOperationsAndFaults(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for r := range randomtest.Cases(t, 1) {
 		for _, clean := range []bool{true, false} {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {

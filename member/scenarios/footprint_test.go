@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -69,6 +70,7 @@ func pollWithKgo(t *testing.T, opts []kgo.Opt) {
 
 // With -v, this prints the footprint in docs/reference/benchmarks.md.
 func TestFootprintIsAtMostOneMoreConnectionPerBroker(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, busy := range []bool{false, true} {
 		plain := measureFootprint(t, busy, pollWithKgo)
 		t.Logf("busy %t, kgo: %d connections, %.1f requests/s", busy, plain.connections, plain.requests)

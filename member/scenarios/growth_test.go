@@ -13,6 +13,7 @@ import (
 
 	"github.com/groupkit/groupkit/internal/testutil/greynet"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -65,6 +66,7 @@ func partitionsOf(m *testMember) (n int) {
 
 // The new leader has cached 4 partitions, gets no current count, and another member owns all 6.
 func TestANewLeaderKeepsPartitionsBeyondAStaleCount(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, fault := range metadataFaults {
 		t.Run(name, func(t *testing.T) {
 			// The coordinator may also elect the owner.
@@ -194,6 +196,7 @@ func TestALeaderAssignsADeletedTopicWhenItReturns(t *testing.T) {
 
 // kgo does not watch another member's topic if it was missing in the leader's first rebalance.
 func TestANewLeaderAssignsAnotherMembersTopicWhenItReturns(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	// The coordinator may also elect the subscriber.
 	for tries, elected := 0, false; !elected && !t.Failed(); tries++ {
 		if tries == 100 {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -75,6 +76,7 @@ func write(ctx context.Context, t *testing.T, client []kgo.Opt, partitions int32
 // A rolling restart with HandOver, including the leader, pauses no partition when a member stops or its
 // replacement joins. Regular heartbeats would take up to three seconds to notice either.
 func TestMembersHandTheirPartitionsOver(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, instance := range map[string]func(int) []kgo.Opt{
 		"dynamic": func(int) []kgo.Opt { return nil },
 		"static":  func(i int) []kgo.Opt { return []kgo.Opt{kgo.InstanceID(fmt.Sprint("pod-", i))} },

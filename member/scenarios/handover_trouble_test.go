@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -25,6 +26,7 @@ func handsOver(instance string) member.Config {
 
 // A member that stops at any time during its join leaves no partition unconsumed for long.
 func TestAMemberStopsWhileItJoins(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, instance := range []string{"", "b"} {
 		for after := time.Duration(0); after < 4*time.Second; after += time.Second {
 			t.Run(fmt.Sprint(instance, " after ", after), func(t *testing.T) {

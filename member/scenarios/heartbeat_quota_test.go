@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -146,6 +147,7 @@ func runUnderQuota(t *testing.T, brokers int, limit float64, hooks member.HooksC
 
 // An idle member fetches twice per second, and a term with Lead heartbeats as often.
 func TestQuotaLeavesRoomForFetches(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, brokers := range []int{1, 3} {
 		t.Run(fmt.Sprint(brokers, " brokers"), func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {

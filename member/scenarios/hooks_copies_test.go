@@ -16,12 +16,14 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 	"github.com/groupkit/groupkit/internal/testutil/scrambletest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
 // The planner's tests cover the assignor, Weights and OnPlan. This one covers what members send to the leader.
 func TestEventsAndConfigsShareNoMemoryWithTheMember(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	// run returns the group that the leader's assignor received last.
 	run := func(r *rand.Rand, partitions int, eager, careless bool) (result string) {
 		membertest.Test(t, func(t *testing.T, k *membertest.Kafka) {

@@ -12,12 +12,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/testutil/capture"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
 // The follower has its topic's metadata before the denials begin, so it can subscribe.
 func TestDeniedTopicOfAFollowerIsReportedByTheLeader(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, ending := range []string{"granted", "unsubscribed"} {
 		t.Run(ending, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {

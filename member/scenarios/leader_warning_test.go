@@ -11,11 +11,13 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/testutil/capture"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
 func TestAFollowerWarnsThatLeadMayRunNowhere(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	lead := func(ctx context.Context, _ member.Term) error { <-ctx.Done(); return nil }
 	for name, c := range map[string]struct {
 		before   []string // the members that join before the follower; the first leads

@@ -15,6 +15,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/testutil/capture"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -147,6 +148,7 @@ func TestPlacementOfRetriesFollowsTheirTopic(t *testing.T) {
 }
 
 func TestPlacementEvensOutATopicThatADeployAdds(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("orders", 24)
 		kafka.CreateTopic("clicks", 12)

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -108,6 +109,7 @@ func requiresStableOffsets(req kmsg.Request) bool {
 // A blocked partition shows its cause and its true lag, makes the member unready only after
 // StallTimeout, does not trigger OnStall, and recovers.
 func TestABlockedPartitionIsReported(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, test := range map[string]struct {
 		block blockage
 		want  member.Blocker
@@ -271,6 +273,7 @@ func TestAMissingCommittedOffsetCausesNoRebalances(t *testing.T) {
 }
 
 func TestARetryThatCallsProgressIsBlockedOnlyIfItKeepsFailing(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, test := range map[string]struct {
 		retryTakes int // seconds
 		retryErr   error

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -35,6 +36,7 @@ func leaveRetries(t *testing.T, kafka *membertest.Kafka, topic string) {
 }
 
 func TestRetriesAreHandledAfterARollback(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, c := range map[string]struct {
 		protocol      member.GroupProtocol
 		subscriptions [][]string

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -40,6 +41,7 @@ func (h handlerOnly) Handle(ctx context.Context, records []*kgo.Record) error {
 }
 
 func TestRandomCallbacksThatScrambleTheirRecordsChangeNothing(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for random := range randomtest.Cases(t, 16) {
 		seed := random.Uint64()
 		want := outcomeOf(t, seed, func([]*kgo.Record) {})

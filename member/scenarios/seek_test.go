@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -380,6 +381,7 @@ func TestAPauseOutlastsRebalances(t *testing.T) {
 // Whether records are handled, failing, being committed or queued at the time of a Seek, the new offset is
 // committed, and handling continues from it without a gap.
 func TestEachSeekIsCommitted(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	seekableOnBoth(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
 		var mu sync.Mutex
 		random := rand.New(rand.NewPCG(1, 2))

@@ -17,6 +17,7 @@ import (
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/greynet"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -35,6 +36,7 @@ func work(took time.Duration) member.Handler {
 
 // A shutdown takes at most 25 s, whatever the brokers do.
 func TestAMemberHasStoppedAfter25SecondsWhateverBrokersDo(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	protocols := map[string]func(*member.Config){
 		"classic":    func(*member.Config) {},
 		"static":     func(cfg *member.Config) { cfg.Client = []kgo.Opt{kgo.InstanceID("pod-0")} },

@@ -17,6 +17,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/testutil/capture"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -171,6 +172,7 @@ func TestSubscriptionAdditionReportsMissingRetries(t *testing.T) {
 }
 
 func TestSubscriptionChangesReachAutoBalance(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("old", 2)
 		kafka.CreateTopic("new", 2)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 	"github.com/groupkit/groupkit/member/transact"
@@ -29,6 +30,7 @@ type sweepRun func(kafka *membertest.Kafka, size int) (work func())
 // TestSweep runs each feature at two sizes. It logs the CPU time, which includes the in-memory broker's, but
 // checks only allocations, which do not depend on the machine. GROUPKIT_FULL selects the sizes of the benchmarks.
 func TestSweep(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, c := range []struct {
 		name        string
 		run         sweepRun

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/testutil/capture"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -43,6 +44,7 @@ func removeMember(t *testing.T, kafka *membertest.Kafka, m *membertest.Member) {
 }
 
 func TestTakeoverWaitsForALeaderThatWasReplaced(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, how := range []string{"removed", "instance ID taken"} {
 		for phase := time.Duration(0); phase < time.Second; phase += 230 * time.Millisecond {
 			t.Run(fmt.Sprint(how, " after ", phase), func(t *testing.T) {

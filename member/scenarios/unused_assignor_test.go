@@ -9,11 +9,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
 func TestUnusedAssignorIsReportedAfterTenMinutes(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	custom, standard := assign.Balanced{}, assign.CooperativeSticky()
 	for name, c := range map[string]struct {
 		protocols []member.Protocol

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
@@ -44,6 +45,7 @@ func checkOwned(t *testing.T, want int, members ...*membertest.Member) {
 }
 
 func TestNoRecordWaitsForAWarmUp(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		store := newCountStore(t, slowOpen)
 		members := startWarm(kafka, store, "a", "b")
@@ -192,6 +194,7 @@ func TestAVetoCancelsAWarmUpAndReplanRestartsIt(t *testing.T) {
 }
 
 func TestOverlappingScaleUpsEndBalanced(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, assignor := range []assign.Assignor{assign.CooperativeSticky(), assign.Balanced{}, assign.New("by-range", assign.Range().Assign)} {
 		t.Run(assignor.Name(), func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -94,6 +95,7 @@ func TestDeadLettersOfAnySizePassTheProduceHooks(t *testing.T) {
 }
 
 func TestADeletedRetryTopicIsCreatedAndConsumedAgain(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		kafka.CreateTopic("dead", 1)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/testutil/capture"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
@@ -174,6 +175,7 @@ func TestCanceledCallIsInterruptedForMonitors(t *testing.T) {
 
 // The lease expires about every 25 s, for 8 minutes.
 func TestCanceledCallsMakeProgressWhileTheLeaseKeepsExpiring(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	eager, keyed := withShortLease(), withShortLease()
 	eager.Protocols = []member.Protocol{{Assignor: assign.Range()}}
 	eager.Lead = func(context.Context, member.Term) error { return member.ErrTermDone }

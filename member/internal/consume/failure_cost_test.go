@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -202,6 +203,7 @@ func TestFailureCostOfBatches(t *testing.T) {
 }
 
 func TestFailureCostOfASink(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	withCostSeeds(t, func(t *testing.T, kafka *membertest.Kafka, random *rand.Rand) {
 		c := newCostRun(t, kafka, random, []int{1, 4, 100}[random.IntN(3)])
 		c.randomizeStore(random)
@@ -234,6 +236,7 @@ func TestFailureCostOfASink(t *testing.T) {
 
 // The broker rejects each producer batch with a bad record, which also holds the output of other partitions.
 func TestFailureCostOfRejectedOutput(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	withCostSeeds(t, func(t *testing.T, kafka *membertest.Kafka, random *rand.Rand) {
 		c := newCostRun(t, kafka, random, 1+random.IntN(4))
 		if err := kafka.Fake().CreateTopic("out", 3, map[string]string{"max.message.bytes": "100000"}); err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/testutil/capture"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member"
 )
@@ -105,6 +106,7 @@ func TestMistakeIsReportedOnce(t *testing.T) {
 }
 
 func TestMistakeIsNotReportedForACorrectHandler(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, handle := range map[string]member.Handler{
 		"Each":             member.Each(saveInASecond),
 		"wrapped Each":     wrap(member.Each(saveInASecond)),

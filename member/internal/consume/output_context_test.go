@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -115,6 +116,7 @@ func (w *world) wantOutputFailure(m *membertest.Member) {
 }
 
 func TestExpiredOutputFailsItsInput(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	writes := maps.Clone(reportedWrites)
 	// kgo reports failures in order, so a promise that sleeps delays the next one.
 	writes["a failure after the call"] = func(ctx, late context.Context, client *kgo.Client, r *kgo.Record) {

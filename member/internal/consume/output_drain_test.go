@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -114,6 +115,7 @@ func (r release) play(w *world, write lastWrite) int32 {
 
 // kgo fails a record at once if its context is canceled.
 func TestOutputDuringAReleaseIsWrittenOrRedelivered(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, write := range lastWrites() {
 		for _, r := range releases() {
 			t.Run(fmt.Sprint(name, ",", r.cause, ",", r.delayed, ",", r.delay), func(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -72,6 +73,7 @@ func produceOutputSync(ctx context.Context, m *member.Member, _ *kgo.Record) err
 }
 
 func TestOutputWaitsForCredentials(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, handle := range map[string]rotationHandler{
 		"Produce":     produceOutput,
 		"ProduceSync": produceOutputSync,

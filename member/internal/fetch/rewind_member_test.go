@@ -16,6 +16,7 @@ import (
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/testutil/greynet"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member"
 )
@@ -23,6 +24,7 @@ import (
 // Broker 0 has a partition that fills the buffer, and a backlog that is therefore trimmed and rewound again
 // and again. Broker 1 has a quiet partition, and the fault.
 func TestRewindsAndOtherBrokersDoNotStarveEachOther(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	const quiet, backlog, stuck = 0, 1, 2
 	const seconds, share, never = 100, 2000, time.Hour
 	for name, c := range map[string]struct {

@@ -13,11 +13,13 @@ import (
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 )
 
 func TestCombinedFeaturesKeepTheLimitAndConverge(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	seen := make(map[string]int)
 	for random := range randomtest.Cases(t, 200) {
 		synctest.Test(t, func(t *testing.T) {

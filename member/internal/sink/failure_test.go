@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/testutil/capture"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
@@ -100,6 +101,7 @@ func TestSinkGetsATooLargeBatchThroughAndLogsIt(t *testing.T) {
 }
 
 func TestSinkBackoffIsNoStallAndEndsWithAShutdown(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, order := range []member.Order{member.ByPartition, member.ByKey} {
 		withStore(t, func(t *testing.T, s *store) {
 			s.reject = down

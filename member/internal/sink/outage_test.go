@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -63,6 +64,7 @@ func TestSinkWaitsInFullAfterASkipWhateverMovesFollow(t *testing.T) {
 
 // The full wait allows for about 70 writes in ten minutes, and a record needs two before it is skipped.
 func TestSinkSkipsNoRecordEarlyBecauseItWasMovedEarly(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, restarts := range []bool{false, true} {
 		withStore(t, func(t *testing.T, s *store) {
 			s.reject = down

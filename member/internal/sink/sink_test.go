@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/testutil/leaktest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/internal/xtime"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/internal/xsync"
@@ -167,6 +168,7 @@ func TestSinkRedeliversNothingInADeploy(t *testing.T) {
 }
 
 func TestSinkSkipsOnlyRecordsThatFailAlone(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	const wait = time.Minute
 	configs := map[string]member.Config{"batches": {}, "one attempt": {Attempts: 1, MaxBatch: 1}, "small calls": {MaxBatch: 3}, "ByKey": {Order: member.ByKey}}
 	failures := map[string]func() error{

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 func newClient(t *testing.T, e *Engine, options ...kgo.Opt) *kgo.Client {
@@ -25,6 +26,7 @@ func newClient(t *testing.T, e *Engine, options ...kgo.Opt) *kgo.Client {
 
 // examples/broker serves any client, not only the demo's members.
 func TestOtherClients(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	oldJoin := kversion.Stable()
 	oldJoin.SetMaxKeyVersion(int16(kmsg.JoinGroup), 1)
 	for name, test := range map[string]struct {

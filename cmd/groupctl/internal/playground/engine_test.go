@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // play runs f in virtual time, with five brokers and three members in the group billing.
@@ -89,6 +90,7 @@ func wantEvent(t *testing.T, e *Engine, want string) {
 }
 
 func TestGroupLeaderFailover(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, verb := range []Verb{Kill, Cut} {
 		t.Run(string(verb), func(t *testing.T) {
 			play(t, func(t *testing.T, e *Engine) {

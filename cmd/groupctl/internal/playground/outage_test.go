@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // killAllBrokers starts an outage that outlasts the members' sessions.
@@ -86,6 +88,7 @@ func TestOutageOfAllMembersEmptiesTheGroup(t *testing.T) {
 
 // Whatever was done to the cluster, the tour offers a valid action.
 func TestOutageAtRandomLeavesTheTourUsable(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	play(t, func(t *testing.T, e *Engine) {
 		random := rand.New(rand.NewPCG(1, 2))
 		for range 150 {

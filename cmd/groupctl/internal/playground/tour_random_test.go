@@ -10,14 +10,16 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // A user acts at random between and during the steps. Every sentence and button of the tour must agree with
 // the state, and the button alone must complete each step. The seed fixes the user's choices, but not the
 // winners of controller elections or the order of goroutines.
 func TestTourAgreesWithTheState(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	shown := map[string]bool{}
-	for random := range randomtest.Cases(t, randomtest.Size(2, 30)) {
+	for random := range randomtest.Cases(t, 30) {
 		play(t, func(t *testing.T, e *Engine) {
 			u := &randomUser{t: t, e: e, random: random, shown: shown}
 			for _, step := range Steps() {
@@ -28,10 +30,8 @@ func TestTourAgreesWithTheState(t *testing.T) {
 			}
 		})
 	}
-	if !testing.Short() {
-		const rare = 6 // sentences that need an exact timing, or several failures
-		randomtest.Showed(t, "a different sentence", len(shown), len(claims)-rare)
-	}
+	const rare = 6 // sentences that need an exact timing, or several failures
+	randomtest.Showed(t, "a different sentence", len(shown), len(claims)-rare)
 }
 
 type randomUser struct {

@@ -15,6 +15,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 func TestATokenIsRenewedBeforeItExpires(t *testing.T) {
@@ -88,6 +90,7 @@ func TestATokenFromAFileMayBeReplaced(t *testing.T) {
 }
 
 func TestATokenFromACommand(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("needs a POSIX shell")
 	}

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
@@ -187,8 +187,8 @@ func compareWorkloads(t *testing.T, seeds []uint64, run func(scenario, uint64) r
 }
 
 func TestRandomWorkloadsWithRealMembers(t *testing.T) {
-	seeds := []uint64{5021, 47}[:randomtest.Size(1, 2)]
-	compareWorkloads(t, seedsOr(seeds...), func(s scenario, seed uint64) (r result) {
+	slowtest.SkipIfShort(t)
+	compareWorkloads(t, seedsOr(5021, 47), func(s scenario, seed uint64) (r result) {
 		membertest.Test(t, func(t *testing.T, k *membertest.Kafka) { r = s.runMembers(t, k, seed) })
 		return r
 	})

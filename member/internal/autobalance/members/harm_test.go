@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // steady returns 15 minutes in which each partition brings the given seconds of work per second.
@@ -23,6 +24,7 @@ func flat(work float64) func(int, float64) float64 { return func(int, float64) f
 
 // Partition n starts on member n%8.
 func TestFailureModes(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	one := scenario{concurrency: 1}
 	skewed := func(n int, _ float64) float64 { // member 0 is at 1.28, the others at 0.56
 		if n%8 == 0 {

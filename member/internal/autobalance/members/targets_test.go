@@ -8,6 +8,8 @@ import (
 	"os"
 	"slices"
 	"testing"
+
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 var (
@@ -128,6 +130,7 @@ func (y *tally) report(t *testing.T) {
 }
 
 func TestRegularLoads(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	testRegularLoads(t, []float64{0.8, 0.9}, func(s scenario, t *testing.T, seed uint64) result { return s.run(t, seed).result })
 }
 

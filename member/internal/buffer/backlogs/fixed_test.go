@@ -3,6 +3,8 @@ package backlogs
 import (
 	"testing"
 	"time"
+
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 func compressedBacklog(s style, perBuffer time.Duration) workload {
@@ -64,6 +66,7 @@ func TestBacklogOfABatchHandlerComesInWholeFetches(t *testing.T) {
 }
 
 func TestBacklogStaysWithinThreeBuffers(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, change := range map[string]func(*workload){
 		"12 brokers":        func(w *workload) { w.brokers = 12 },
 		"a burst":           func(w *workload) { w.arrival = inBurst },
@@ -87,6 +90,7 @@ func TestBacklogStaysWithinThreeBuffers(t *testing.T) {
 // Go's heap grows to twice its live size, so 256 MiB hold about one and a half default buffers. That needs a
 // renewal of the fetch sessions, or the first partitions fill the buffer and the other handlers stay idle.
 func TestBacklogOfADefaultMemberFitsASmallPod(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, epoch := range []int32{currentEpoch, currentEpoch - 1, noEpoch} {
 		w := compressedBacklog(each, time.Second)
 		w.bufferBytes = 64 * MiB
@@ -118,6 +122,7 @@ func TestBacklogKeepsConnectionsThatCannotBeReplaced(t *testing.T) {
 
 // Each response has one batch, so a partition waits 20 s for its turn.
 func TestBacklogOfOversizedBatchesBlocksOnlyAStuckPartition(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for want, stuck := range []bool{false, true} {
 		w := compressedBacklog(each, 10*time.Second)
 		w.brokers = 1

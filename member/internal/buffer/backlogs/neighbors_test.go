@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // besideABacklog returns a default member with a compressed backlog in many partitions, and a live topic.
@@ -27,14 +28,17 @@ func wantToKeepUp(t *testing.T, w workload) {
 }
 
 func TestLiveTopicKeepsUpWithSmallResponses(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	wantToKeepUp(t, besideABacklog(liveTopic{partitions: 6, leaders: 3, ratio: 1, batchBytes: 64 * KiB, rate: 5 * MB}))
 }
 
 func TestLiveTopicKeepsUpWithBatchesAboveItsShare(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	wantToKeepUp(t, besideABacklog(liveTopic{partitions: 1, leaders: 1, ratio: 10, batchBytes: 512 * KiB, rate: 5 * MB, headroom: 5}))
 }
 
 func TestLiveTopicKeepsUpOnOneBrokerOfTwelve(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	w := besideABacklog(liveTopic{partitions: 4, leaders: 1, ratio: 1, batchBytes: 64 * KiB, rate: 25 * MB, headroom: 2})
 	w.brokers = 12
 	w.roundTrip = 70 * time.Millisecond

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -49,6 +50,7 @@ func fetchInTurns(cluster *kfake.Cluster) {
 // A handler empties its share in 100 ms. The last partition is idle, so a
 // fetch without the others waits for kgo.FetchMaxWait.
 func TestABacklogInManyPartitionsKeepsTheHandlersBusy(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	const size, partitions, batches, each = 8 << 20, 62, 120, 10
 	const ideal = batches * each * time.Millisecond
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {

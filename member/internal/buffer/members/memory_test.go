@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -111,6 +112,7 @@ func TestWaitingRecordsDoNotKeepResponsesAlive(t *testing.T) {
 
 // Each partition's backlog is one producer batch of several times its share.
 func TestABacklogInManyPartitionsStaysWithinFourBuffers(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	const size, partitions, each = 8 << 20, 400, 20
 	for _, order := range []member.Order{member.ByPartition, member.ByKey} {
 		membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {

@@ -16,6 +16,7 @@ import (
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -190,7 +191,8 @@ func fillAndCommit(w *world) {
 
 // Each seed has one job for each event.
 func TestCaughtUpInRandomJobs(t *testing.T) {
-	for r := range randomtest.Cases(t, randomtest.Size(2, 12)) {
+	slowtest.SkipIfShort(t)
+	for r := range randomtest.Cases(t, 12) {
 		for _, e := range obstacles() {
 			j := drawJob(r, e)
 			kafkatest.InVirtualTime(t, func(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/transact"
 )
@@ -181,6 +182,7 @@ var parts = []struct {
 
 // The alerts of plugin/prom cover every Health.Err, and are tested there.
 func TestLastingFailuresAreNeverSilent(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	const aboutAMinute = 80 * time.Second // partitions are sampled, and a request first has to time out
 	programs := []struct {
 		name  string

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -129,6 +130,7 @@ func (c startCase) knownDifference() (first int64, differs bool) {
 
 // The resolver copies kgo's rules, so plain kgo is its reference.
 func TestKgoAndAMemberStartAtTheSameRecord(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, c := range startCases() {
 		t.Run(c.String(), func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
