@@ -1,4 +1,5 @@
-// Package scenarios tests package member through its public API.
+// Package scenarios tests package member through its public API. It is for the behavior of a group: membership,
+// assignment, Lead and offsets. What a handler can rely on belongs in package released.
 package scenarios
 
 import (
