@@ -56,19 +56,10 @@ func (p Pace) next(l *Lease, h history) time.Time {
 		silent = latest(h.idle, l.from())
 	}
 
-	interval := s.Heartbeat
-	switch {
-	case p.Purpose == NoticeRemoval:
-		interval = min(interval, kgox.FastHeartbeat(s.Session))
-	case throttled: // each heartbeat takes quota from the fetches
+	if throttled && p.Purpose != NoticeRemoval { // each heartbeat takes quota from the fetches
 		return silent.Add(l.interval(s.Session))
-	case p.Purpose == RenewOnly || !isDefault:
-	case time.Since(h.rebalanced) < burstLength:
-		interval = kgox.FastHeartbeat(s.Session) / 2
-	default:
-		interval = interval * 8 / 15 // one heartbeat between two of kgo's
 	}
-	due := silent.Add(l.interval(interval))
+	due := silent.Add(l.interval(p.silence(h)))
 
 	polled := latest(h.idle, h.rebalanced)
 	poll := polled.Add(max(firstPoll, polled.Sub(h.rebalanced)))
@@ -76,6 +67,22 @@ func (p Pace) next(l *Lease, h history) time.Time {
 		return poll
 	}
 	return due
+}
+
+// silence returns how long the keeper waits before a heartbeat.
+func (p Pace) silence(h history) time.Duration {
+	s := p.Settings
+	switch {
+	case p.Purpose == NoticeRemoval:
+		return min(s.Heartbeat, kgox.FastHeartbeat(s.Session))
+	case p.Purpose == RenewOnly || !s.HasDefaultHeartbeat():
+		return s.Heartbeat
+	case time.Since(h.rebalanced) < burstLength:
+		return kgox.FastHeartbeat(s.Session) / 2
+	}
+	// A little over half of kgo's interval puts one heartbeat between two of kgo's. With exactly half, a second would
+	// race with kgo's next. With 8/15, that has a fifteenth of the interval, 200 ms of 3 s, to be acknowledged first.
+	return s.Heartbeat * 8 / 15
 }
 
 func latest(a, b time.Time) time.Time {
