@@ -14,7 +14,7 @@ const (
 )
 
 // mayBeTooMany reports whether smaller calls are to follow a failure; see the package comment.
-func (t *task) mayBeTooMany(result attemptResult) bool {
+func (t *task) mayBeTooMany(result attemptResult, blame blame) bool {
 	if result.located || result.restarted {
 		return true
 	}
@@ -33,7 +33,7 @@ func (t *task) mayBeTooMany(result attemptResult) bool {
 	isRetried := t.failures > t.attempts // as OnFailure has decided
 	keepsFailing := (isRetried || t.attempts >= batchAttempts) && t.failures%batchFailures == 0
 	doubtsSize := p.sizer.wraps || keepsFailing || p.sizer.ceiling.isSet()
-	return doubtsSize && result.blame == blameRecords && !hasOwnRule
+	return doubtsSize && blame == blameRecords && !hasOwnRule
 }
 
 // shrink reports such a failure, which uses no attempt, and returns the records to the worker for smaller calls.
