@@ -248,7 +248,7 @@ func TestLoadIsDroppedIfItMakesACommitTooLarge(t *testing.T) {
 				p.Metadata = new(*p.Metadata + " annotation")
 			}
 			r.reject(kmsg.OffsetCommit, refusal, 1)
-			want := fmt.Sprint(r.member, " groupkit.fence=", r.generation, map[bool]string{false: " load"}[dropped], " annotation")
+			want := fmt.Sprint(r.member, " groupkit.fence=0", map[bool]string{false: " load"}[dropped], " annotation")
 			for offset := range int64(2) {
 				r.commitAt(offset)
 				if got := r.stored(r.part); got.Offset != offset || got.Metadata != want || (len(r.failures) == 0) != dropped {

@@ -16,7 +16,6 @@ import (
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/member/internal/leadership"
 	"github.com/groupkit/groupkit/member/internal/lease"
-	"github.com/groupkit/groupkit/member/internal/membership"
 )
 
 func (r *rig) wantBound(p *fakePartition, offset, bound int64) {
@@ -27,23 +26,13 @@ func (r *rig) wantBound(p *fakePartition, offset, bound int64) {
 	}
 }
 
-// A classic coordinator accepts commits in a generation that a failover can still discard. A KIP-848 epoch is
-// stored before the member learns it.
-func TestACommitCarriesOnlyAStoredGeneration(t *testing.T) {
-	withRig(t, "classic", func(t *testing.T, r *rig) {
-		*r.tracker() = membership.Tracker{}
-		r.syncAs(r.member, 0)
+func TestACommitNamesItsWriterEvenWithoutAToken(t *testing.T) {
+	withRig(t, "", func(t *testing.T, r *rig) {
 		r.commitAt(1)
-		r.wantBound(r.part, 1, 0)
-		r.syncAs(r.member, r.generation)
-		r.commitAt(2)
-		r.wantBound(r.part, 2, int64(r.generation))
-	})
-	withRig(t, "KIP-848", func(t *testing.T, r *rig) {
-		*r.tracker() = membership.Tracker{}
-		r.tracker().UseConsumerProtocol()
-		r.commitAt(1)
-		r.wantBound(r.part, 1, int64(r.generation))
+		writer, token := memberbytes.OffsetMetadata(r.stored(r.part).Metadata).Fence()
+		if writer != r.member || token != 0 {
+			t.Errorf("got the writer %q and the token %d, want %q and 0", writer, token, r.member)
+		}
 	})
 }
 

@@ -43,7 +43,6 @@ type State struct {
 	JoinedAs Protocol // from the last JoinGroup response
 	Syncing  Identity // of the last SyncGroup request
 	Synced   Identity // of the last one that succeeded; a failover can discard a later generation
-	Highest  int32    // the highest generation that was ever synced
 
 	// Both cover the time since the last SyncGroup response.
 	wasConverted  bool
@@ -165,7 +164,6 @@ func (t *Tracker) EndSync() (downgraded bool) {
 		s.mayHaveJoined = false
 		s.Phase = Revoking
 		s.Synced = s.Syncing
-		s.Highest = max(s.Highest, s.Synced.Generation)
 	})
 	return downgraded
 }

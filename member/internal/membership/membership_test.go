@@ -82,8 +82,8 @@ func TestStateFollowsAFallbackAndAConversion(t *testing.T) {
 			t.Errorf("step %d: got %+v, want protocol %d in phase %d", i, got, step.protocol, step.phase)
 		}
 	}
-	if got := tracker.State(); got.Synced.Generation != 1 || got.Highest != 9 {
-		t.Errorf("got %+v, want generation 1, and 9 as the highest", got)
+	if got := tracker.State(); got.Synced.Generation != 1 {
+		t.Errorf("got %+v, want generation 1", got)
 	}
 }
 
