@@ -38,7 +38,7 @@ const (
 	sessionLease   = sessionTimeout - margin
 	rebalanceLease = rebalanceTimeout - margin
 
-	takeover = heartbeat + takeoverGrace // the wait of a term after the first generation
+	takeover = termHeartbeat + takeoverGrace // the wait of a term after the first generation
 
 	slow = 2 * time.Second // the delay of a slow response
 )

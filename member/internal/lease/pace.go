@@ -74,7 +74,7 @@ func (p Pace) silence(h history) time.Duration {
 	s := p.Settings
 	switch {
 	case p.Purpose == NoticeRemoval:
-		return min(s.Heartbeat, kgox.FastHeartbeat(s.Session))
+		return s.LeaderHeartbeat()
 	case p.Purpose == RenewOnly || !s.HasDefaultHeartbeat():
 		return s.Heartbeat
 	case time.Since(h.rebalanced) < burstLength:
