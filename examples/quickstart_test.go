@@ -51,7 +51,8 @@ func TestReadmeShowsQuickstart(t *testing.T) {
 	consumer := find("../README.md", "(?ms)^```go\n(.*?)^```$")
 	hooks := find("../README.md", "(?ms)^```go\n.*?^```go\n(.*?)^```$")
 	const create = "m, err := member.New"
-	got := strings.Replace(consumer, create, "\n"+hooks+"\n"+create, 1)
+	_, rest, _ := strings.Cut(consumer, create)
+	got := hooks + create + rest // the second sample replaces the first one's config
 	want := find("quickstart/main.go", `(?ms)^func run\([^\n]*\n(.*?)^}$`)
 	want = regexp.MustCompile(`(?m)^\t`).ReplaceAllString(want, "")
 	want = strings.Replace(want, "brokers...", `"localhost:9092"`, 1) // the default of -brokers
@@ -62,13 +63,13 @@ func TestReadmeShowsQuickstart(t *testing.T) {
 
 // TestCanaryRollsOutAndBack deploys a copy of the sample.
 func TestReadmeShowsTheCanaryThatIsTested(t *testing.T) {
-	sample := regexp.MustCompile(`(?s)canary := assign\.Prefer.*?"TRACK"`)
+	sample := regexp.MustCompile(`(?s)canary := assign\.Prefer.*?\}\)|\[\]member\.Protocol\{\{Assignor: canary.*?\}\}|map\[string\]string\{"track".*?\}`)
 	read := func(path string) string {
 		text, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		return strings.ReplaceAll(sample.FindString(string(text)), "\t", "")
+		return strings.ReplaceAll(strings.Join(sample.FindAllString(string(text), 3), "\n"), "\t", "")
 	}
 	want := read("../member/scenarios/canary_test.go")
 	for _, page := range []string{"../README.md", "../docs/library/custom-assignors.md"} {

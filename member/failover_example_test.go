@@ -26,13 +26,13 @@ func Example_leaderFailover() {
 			Group:  "billing",
 			Topics: []string{"orders"},
 			Client: []kgo.Opt{kgo.SeedBrokers(cluster.ListenAddrs()...), kgo.HeartbeatInterval(100 * time.Millisecond)},
-		}
-		config.Lead = func(ctx context.Context, term member.Term) error {
-			fmt.Println(name, "leads")
-			tokens <- term.FencingToken().Number
-			<-ctx.Done() // do the singleton work here
-			fmt.Println(name, "stops leading")
-			return nil
+			Lead: func(ctx context.Context, term member.Term) error {
+				fmt.Println(name, "leads")
+				tokens <- term.FencingToken().Number
+				<-ctx.Done() // do the singleton work here
+				fmt.Println(name, "stops leading")
+				return nil
+			},
 		}
 		m, err := member.New(config)
 		if err != nil {

@@ -24,7 +24,8 @@ func Example_autoBalance() {
 	m := mustNew(member.Config{
 		Group: "billing", Topics: []string{"orders"}, Client: client,
 		AutoBalance: true,
-		HooksConfig: member.HooksConfig{Logger: slog.Default(), OnEvent: func(e member.Event) { // optional
+		Logger:      slog.Default(),
+		OnEvent: func(e member.Event) { // optional
 			switch e.Kind {
 			case member.EventLoadRebalance: // a member is falling behind, and moving partitions helps
 				for _, load := range e.Loads {
@@ -33,7 +34,7 @@ func Example_autoBalance() {
 			case member.EventHotPartition: // no move helps
 				log.Printf("%s[%d] is too much for one member", e.Topic, e.Partition)
 			}
-		}},
+		},
 	})
 	mustProduce(m, kgo.StringRecord("1 apple"))
 
@@ -178,11 +179,12 @@ func Example_retriesAndDeadLetters() {
 		RetryDelays:     []time.Duration{200 * time.Millisecond}, // usually seconds or minutes
 		DeadLetterTopic: "orders.dead",
 		OnFailure:       member.DeadLetterPermanent,
-		HooksConfig: member.HooksConfig{Logger: slog.Default(), OnEvent: func(e member.Event) {
+		Logger:          slog.Default(),
+		OnEvent: func(e member.Event) {
 			if e.Kind == member.EventDeadLettered {
 				fmt.Printf("dead-lettered offset %d: %v\n", e.Offset, e.Err)
 			}
-		}},
+		},
 	})
 	mustProduce(m, kgo.StringRecord("?"), kgo.StringRecord("1 apple"))
 

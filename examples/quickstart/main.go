@@ -30,27 +30,24 @@ func main() {
 }
 
 func run(ctx context.Context, brokers []string) error {
-	config := member.Config{
-		Group:  "billing",
-		Topics: []string{"orders"},
-		Client: []kgo.Opt{kgo.SeedBrokers(brokers...)},
-	}
-
 	// While a stable member runs, a canary gets at most partition 0.
 	canary := assign.Prefer("canary", func(c assign.Candidate) bool {
 		return c.Member.Labels["track"] != "canary" || c.Partition == 0
 	})
-	// List the group's current assignor second, so that you can roll out and back.
-	config.Protocols = []member.Protocol{{Assignor: canary}, {Assignor: assign.CooperativeSticky()}}
-	config.Traits.Labels = map[string]string{"track": os.Getenv("TRACK")}
-
-	// Lead runs on one member at a time.
-	config.Lead = func(ctx context.Context, term member.Term) error {
-		fmt.Printf("leading with fencing token %d\n", term.FencingToken().Number)
-		<-ctx.Done()
-		return nil
+	config := member.Config{
+		Group:  "billing",
+		Topics: []string{"orders"},
+		Client: []kgo.Opt{kgo.SeedBrokers(brokers...)},
+		// List the group's current assignor second, so that you can roll out and back.
+		Protocols: []member.Protocol{{Assignor: canary}, {Assignor: assign.CooperativeSticky()}},
+		Traits:    member.Traits{Labels: map[string]string{"track": os.Getenv("TRACK")}},
+		// Lead runs on one member at a time.
+		Lead: func(ctx context.Context, term member.Term) error {
+			fmt.Printf("leading with fencing token %d\n", term.FencingToken().Number)
+			<-ctx.Done()
+			return nil
+		},
 	}
-
 	m, err := member.New(config)
 	if err != nil {
 		return err

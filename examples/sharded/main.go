@@ -56,10 +56,14 @@ func main() {
 	defer server.Shutdown(context.Background())
 	log.Print("listening at ", listener.Addr())
 
-	cfg := member.Config{Group: *group, Topics: []string{*topic}, HandOver: true, Client: []kgo.Opt{seeds}}
-	cfg.Traits.Labels = map[string]string{"address": listener.Addr().String()}
-	cfg.Logger = slog.Default()
-	m, err := member.New(cfg)
+	m, err := member.New(member.Config{
+		Group:    *group,
+		Topics:   []string{*topic},
+		Client:   []kgo.Opt{seeds},
+		HandOver: true,
+		Traits:   member.Traits{Labels: map[string]string{"address": listener.Addr().String()}},
+		Logger:   slog.Default(),
+	})
 	check(err)
 	check(m.RunPartitions(ctx, shards.open))
 }

@@ -21,15 +21,14 @@ func Example() {
 	}
 	defer cluster.Close()
 
-	config := member.Config{
-		Group:  "billing",
-		Topics: []string{"orders"},
-		Client: []kgo.Opt{kgo.SeedBrokers(cluster.ListenAddrs()...)},
-	}
-	collector := prom.New(config.Group)
-	config.OnEvent = collector.Observe
-	config.Monitors = []member.Monitor{collector.Monitor}
-	m, err := member.New(config)
+	collector := prom.New("billing")
+	m, err := member.New(member.Config{
+		Group:    "billing",
+		Topics:   []string{"orders"},
+		Client:   []kgo.Opt{kgo.SeedBrokers(cluster.ListenAddrs()...)},
+		OnEvent:  collector.Observe,
+		Monitors: []member.Monitor{collector.Monitor},
+	})
 	if err != nil {
 		log.Fatal(err)
 	}

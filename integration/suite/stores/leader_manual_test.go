@@ -153,7 +153,7 @@ var codeBlock = regexp.MustCompile("(?ms)^```\\w+\n(.*?)^```$")
 // manualSample returns the code block that contains a text, with the test's addresses and interval.
 func manualSample(t *testing.T, text string) string {
 	settings := strings.NewReplacer(`"localhost:9092"`, "*broker", `"billing-reports"`, `*group+"-election"`, "time.Minute", "time.Second/4",
-		"NewTicker(time.Second)", "NewTicker(time.Second/10)", "hour'", "second'",
+		"NewTicker(time.Second)", "NewTicker(time.Second/10)", "hour'", "second'", "…", "",
 		`ConsumerGroup("billing")`, "ConsumerGroup(*group)", `ConsumeTopics("orders")`, "ConsumeTopics(*topic)")
 	for _, name := range []string{"leader-hook.md", "leader-election.md", "stateful.md", "own-client.md"} {
 		page, err := os.ReadFile("../../../docs/library/" + name)
