@@ -102,6 +102,51 @@ func TestOutOfRangeStopStopsUntilTheStoredOffsetIsValid(t *testing.T) {
 	})
 }
 
+// New joins the group at once, so the member can find a gap before it knows whether a handler will select another offset.
+func TestOutOfRangeIsReportedOnceIfTheRunBeginsAfterTheAssignment(t *testing.T) {
+	type runFunc = func(context.Context, *member.Member, *offsetStore) error
+	stateful := func(ctx context.Context, m *member.Member, s *offsetStore) error { return m.RunPartitions(ctx, s.open) }
+	plain := func(ctx context.Context, m *member.Member, _ *offsetStore) error {
+		return m.RunUntil(ctx, offsetHandler{offsetStore: &offsetStore{next: make(map[[16]byte]int64)}}.Handle)
+	}
+	never := func(ctx context.Context, m *member.Member, _ *offsetStore) error { return m.Close(ctx) }
+	for name, c := range map[string]struct {
+		run    runFunc
+		stored int64
+		gaps   int
+	}{
+		"a deleted stored offset": {stateful, 1, 1},
+		"a valid stored offset":   {stateful, 2, 0},
+		"no stored offset":        {stateful, 0, 1},
+		"a plain handler":         {plain, 0, 1},
+		"no run":                  {never, 0, 1},
+	} {
+		for _, policy := range []member.OutOfRangeAction{member.OutOfRangeReset, member.OutOfRangeStop} {
+			withOffsetStore(t, func(t *testing.T, k *membertest.Kafka, s *offsetStore, run func(...kgo.Opt) (int, error)) {
+				k.Produce("t", "a")
+				_, err := run()
+				k.Produce("t", "lost", "b")
+				if err = cmp.Or(err, k.Fake().DeleteRecords("t", 0, 2)); err != nil {
+					t.Fatal(err)
+				}
+				s.next[k.Fake().TopicInfo("t").TopicID] = c.stored
+				cfg := statefulConfig()
+				cfg.OnOutOfRange = policy
+				m := k.StartFunc(cfg, func(ctx context.Context, m *member.Member) error {
+					time.Sleep(5 * time.Second)
+					return c.run(ctx, m, s)
+				})
+				time.Sleep(10 * time.Second)
+				gaps := countEvents(m, member.EventOutOfRange)
+				_ = m.Stop() // other tests check the error
+				if total := countEvents(m, member.EventOutOfRange); gaps != c.gaps || total != c.gaps {
+					t.Errorf("%s, policy %d: got %d events, and %d after the shutdown; want %d", name, policy, gaps, total, c.gaps)
+				}
+			})
+		}
+	}
+}
+
 func TestOutOfRangeStopReturnsForAnAdjustedOffsetWithoutACommit(t *testing.T) {
 	withOffsetStore(t, func(t *testing.T, _ *membertest.Kafka, _ *offsetStore, run func(...kgo.Opt) (int, error)) {
 		gaps, err := run(kgo.AdjustFetchOffsetsFn(func(context.Context, map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {

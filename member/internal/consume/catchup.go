@@ -52,7 +52,7 @@ func (p *partition) forCatchUp(latestID [16]byte) caughtup.Owned {
 		Stopped:       p.gate.stopped,
 	}
 	// Start may select any offset, even after a gap. Before the first run, it is not known whether there is a Start.
-	awaitsStart := !p.hadRun || (p.hasOwnHandler && !p.binding.started)
+	awaitsStart := p.awaitsStartLocked()
 	if awaitsStart {
 		return owned
 	}
