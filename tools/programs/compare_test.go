@@ -2,117 +2,132 @@ package main
 
 import (
 	"errors"
-	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 )
 
-// scripted returns a version whose runs have the given results in turn. A nil result fails.
-func scripted(name string, runs ...measurements) version {
-	return version{name: name, run: func(_, repeat int, _ ...string) (result, error) {
-		run := runs[repeat%len(runs)]
-		if run == nil {
-			return result{}, errors.New("a row was lost")
+// The scripted programs have the seeds from 0, and each style has ten of them.
+const (
+	scriptedSeeds = 100
+	styleSeeds    = 10
+)
+
+var errLost = errors.New("a row was lost")
+
+// A script returns the measurements of a run, or nil if it fails.
+type script func(seed, repeat int) measurements
+
+func (s script) version() version {
+	return version{run: func(seed, repeat int) (result, error) {
+		measured := s(seed, repeat)
+		if measured == nil {
+			return result{}, errLost
 		}
-		return result{Traits: []string{"style=sink", "fault=flaky", "fault=quota"}, Measures: run}, nil
+		return result{Style: string(rune('a' + seed/styleSeeds)), Measures: measured}, nil
 	}}
 }
 
-func TestComparisonCountsOnlyDifferencesThatRepeat(t *testing.T) {
-	slow, usual := measurements{wait: 200}, measurements{wait: 50}
-	for name, c := range map[string]struct {
-		runs []measurements
-		want verdict
-	}{
-		"always slow":            {[]measurements{slow}, worse},
-		"slow by chance":         {[]measurements{slow, slow, slow, usual}, same},
-		"faster":                 {[]measurements{{wait: 1}}, better},
-		"one skipped record":     {[]measurements{{wait: 1, skipped: 1}}, worse},
-		"half as slow again":     {[]measurements{{wait: 75}}, worse},
-		"an error of Run":        {[]measurements{{wait: 50, runErrors: 1}}, worse},
-		"moved records":          {[]measurements{{wait: 1, moved: 100}}, worse},
-		"more writes":            {[]measurements{{wait: 45, writes: 1000}}, worse},
-		"more writes, less wait": {[]measurements{{wait: 30, writes: 1000}}, better},
-		"fails once":             {[]measurements{slow, nil, usual}, failed},
-	} {
-		compared := compare(1, scripted(checkout, c.runs...), scripted("old", usual))
-		if got := compared.verdict(); got != c.want {
-			t.Errorf("%s: got %q, want %q", name, got, c.want)
+func usual(int, int) measurements { return measurements{wait: 100} }
+
+// except returns a script that is usual unless differs returns true.
+func except(measured measurements, differs func(seed, repeat int) bool) script {
+	return func(seed, repeat int) measurements {
+		if differs(seed, repeat) {
+			return measured
 		}
-		wantsError := c.want == worse || c.want == failed
-		if err := summarize([]comparison{compared}); (err != nil) != wantsError {
-			t.Errorf("%s: got %v, want an error: %t", name, err, wantsError)
+		return usual(seed, repeat)
+	}
+}
+
+func always(int, int) bool { return true }
+
+func seedsBelow(n int) func(int, int) bool { return func(seed, _ int) bool { return seed < n } }
+
+func compareScripts(t *testing.T, subject, release script) (output string, err error) {
+	var out strings.Builder
+	c := comparison{subject: subject.version(), release: release.version(), workers: 2, out: &out}
+	err = c.check(t.Context(), 0, scriptedSeeds)
+	return out.String(), err
+}
+
+func TestComparisonJudgesTotals(t *testing.T) {
+	stopped := measurements{wait: 100, ended: 1}
+	for name, c := range map[string]struct {
+		subject script
+		want    error
+	}{
+		"the same":                    {usual, nil},
+		"all are faster":              {except(measurements{wait: 1}, always), nil},
+		"all are slightly slower":     {except(measurements{wait: 104}, always), nil},
+		"all are slower":              {except(measurements{wait: 110}, always), errWorse},
+		"one is far slower":           {except(measurements{wait: 300}, seedsBelow(1)), nil},
+		"one style is slower":         {except(measurements{wait: 140}, seedsBelow(styleSeeds)), errWorse},
+		"faster, but skips records":   {except(measurements{wait: 1, skipped: 1}, always), errWorse},
+		"one stops":                   {except(stopped, seedsBelow(1)), errWorse},
+		"one stops by chance":         {except(stopped, func(seed, repeat int) bool { return seed == 0 && repeat < 3 }), nil},
+		"some stop in half of runs":   {except(stopped, func(seed, repeat int) bool { return seed < 4 && (seed+repeat)%2 == 0 }), errWorse},
+		"all stop in a fifth of runs": {except(stopped, func(seed, repeat int) bool { return (seed+repeat)%5 == 0 }), errWorse},
+		"one loses a record":          {except(nil, seedsBelow(1)), errLost},
+	} {
+		if output, err := compareScripts(t, c.subject, usual); !errors.Is(err, c.want) {
+			t.Errorf("%s: got %v, want %v, after\n%s", name, err, c.want, output)
+		}
+	}
+}
+
+func TestComparisonExcusesWhatTheReleaseVariesBy(t *testing.T) {
+	subject := except(measurements{wait: 1000}, seedsBelow(1))
+	release := except(measurements{wait: 1000}, func(seed, repeat int) bool { return seed == 0 && repeat%2 == 1 })
+	if output, err := compareScripts(t, subject, release); err != nil {
+		t.Errorf("got %v, want nil, after\n%s", err, output)
+	}
+}
+
+func TestComparisonRepeatsOnlyProgramsThatDecideATotal(t *testing.T) {
+	for slowWait, want := range map[int]int32{300: scriptedSeeds, 1000: scriptedSeeds + maxRuns - 1} {
+		var runs atomic.Int32
+		subject := except(measurements{wait: slowWait}, func(seed, _ int) bool {
+			runs.Add(1)
+			return seed == 0
+		})
+		_, _ = compareScripts(t, subject, usual)
+		if got := runs.Load(); got != want {
+			t.Errorf("a wait of %d: got %d runs, want %d", slowWait, got, want)
+		}
+	}
+}
+
+func TestComparisonLeavesOutWhatTheReleaseFails(t *testing.T) {
+	output, err := compareScripts(t, usual, except(nil, seedsBelow(1)))
+	if err != nil || !strings.Contains(output, "seed 0 is left out") {
+		t.Errorf("got %v after\n%swant nil, and seed 0 to be left out", err, output)
+	}
+	if _, err := compareScripts(t, usual, except(nil, seedsBelow(51))); err == nil {
+		t.Error("got nil although the release fails most programs, want an error")
+	}
+}
+
+func TestComparisonPrintsTheWorstProgramsWithoutFailing(t *testing.T) {
+	output, err := compareScripts(t, except(measurements{wait: 300}, seedsBelow(1)), usual)
+	for _, want := range []string{"wait 300.0, was 100.0, in seed 0:", " 10000+200 ", " 1000+200 "} {
+		if err != nil || !strings.Contains(output, want) {
+			t.Errorf("got %v after\n%swant nil, and %q", err, output, want)
 		}
 	}
 }
 
 func TestComparisonPrintsCPUTimeThatHasGrown(t *testing.T) {
-	taking := func(name string, seconds ...time.Duration) version {
-		return version{name: name, run: func(_, repeat int, _ ...string) (result, error) {
-			return result{cpu: seconds[repeat] * time.Second}, nil
-		}}
+	taking := func(cpu time.Duration) version {
+		return version{run: func(int, int) (result, error) { return result{cpu: cpu}, nil }}
 	}
-	for _, c := range []struct {
-		seconds []time.Duration
-		want    string
-	}{
-		{[]time.Duration{5}, ""},
-		{[]time.Duration{9, 1}, ""},
-		{[]time.Duration{9, 6}, "seed 1: \n    CPU time: 6.00 s, was 1.00 s\n"},
-	} {
-		compared := compare(1, taking(checkout, c.seconds...), taking("old", 1, 1))
-		if got := compared.String(); got != c.want {
-			t.Errorf("%d s: got %q, want %q", c.seconds, got, c.want)
-		}
-		if err := summarize([]comparison{compared}); err != nil {
-			t.Errorf("%d s: got %v, want nil", c.seconds, err)
-		}
-	}
-}
-
-func TestKnownDifferenceCoversOnlyWhatItNames(t *testing.T) {
-	listed := known
-	t.Cleanup(func() { known = listed })
-	const sinks = "style=sink fault=(outage|quota)"
-	usual, limit := measurements{skipped: 5}, measurements{skipped: 10}
-	for name, c := range map[string]struct {
-		difference        difference
-		checkout, release measurements
-		want              verdict
-	}{
-		"its largest size":    {difference{programs: sinks, largest: limit}, measurements{skipped: 15}, usual, knownWorse},
-		"above that size":     {difference{programs: sinks, largest: limit}, measurements{skipped: 16}, usual, worse},
-		"another measure":     {difference{programs: sinks, largest: limit}, measurements{ended: 1}, usual, worse},
-		"another program":     {difference{programs: "style=sink fault=outage", largest: limit}, limit, usual, worse},
-		"a part of a trait":   {difference{programs: "style=sin", largest: limit}, limit, usual, worse},
-		"a fix":               {difference{programs: sinks, releaseFails: true}, usual, nil, better},
-		"an unlisted fix":     {difference{programs: sinks, largest: limit}, usual, nil, failed},
-		"another fix":         {difference{programs: "style=each", releaseFails: true}, usual, nil, failed},
-		"a fix that fails":    {difference{programs: sinks, releaseFails: true}, nil, nil, failed},
-		"a fix that is worse": {difference{programs: sinks, releaseFails: true}, limit, usual, worse},
-	} {
-		known = []difference{c.difference}
-		compared := compare(1, scripted(checkout, c.checkout), scripted("old", c.release))
-		if got := compared.verdict(); got != c.want {
-			t.Errorf("%s: got %q, want %q", name, got, c.want)
-		}
-	}
-}
-
-func TestKnownDifferenceIsBoundedByAPlainEach(t *testing.T) {
-	listed := known
-	t.Cleanup(func() { known = listed })
-	known = []difference{{programs: "style=sink", likePlainEach: []measureName{skipped}}}
-	release := version{name: "old", run: func(_, _ int, flags ...string) (result, error) {
-		if slices.Contains(flags, "-plain") {
-			return result{Measures: measurements{skipped: 100}}, nil
-		}
-		return result{Measures: measurements{skipped: 5}}, nil
-	}}
-	for records, want := range map[int]verdict{5: same, 100: knownWorse, 101: worse} {
-		compared := compare(1, scripted(checkout, measurements{skipped: records}), release)
-		if got := compared.verdict(); got != want {
-			t.Errorf("%d skipped records: got %q, want %q", records, got, want)
+	for cpu, want := range map[time.Duration]bool{6 * time.Second: false, 7 * time.Second: true} {
+		var out strings.Builder
+		c := comparison{subject: taking(cpu), release: taking(time.Second), workers: 1, out: &out}
+		err := c.check(t.Context(), 0, 1)
+		if got := strings.Contains(out.String(), "CPU time"); got != want || err != nil {
+			t.Errorf("%s: got %v after\n%swant nil, and the CPU time: %t", cpu, err, &out, want)
 		}
 	}
 }

@@ -4,33 +4,38 @@
 //	make compare-releases SEED=5001 SEEDS=500
 //
 // Each seed generates a consumer program, and an unreliable destination that the program writes to. They run
-// in virtual time. The comparison fails if a record is lost or reordered, or if a measurement of measures.go is
-// worse with the checkout in all of ten runs. Programs whose CPU time has grown over five times are printed,
-// but do not fail. To run one program, and see its writes:
+// in virtual time. The comparison fails at once if the checkout loses or reorders a record. The other measures, which
+// measures.go lists, are judged by their totals: over all programs, and over those of each handler style.
+//
+// The table in the output has the release's totals and their growth, such as 7096+12. The programs that have become
+// worst are printed above it, but fail nothing by themselves. To run one program, and see its writes:
 //
 //	make quick PKG=./member/released/random RUN=TestProgram ARGS='-v -seed 5017 -log'
 //
-// If a difference is intended, list it in known.go, with the changelog sentence that announces it and the most
-// by which each measurement may grow. Also list a fix there if the release fails the programs that show it.
-// Never raise a tolerance to let a change pass.
+// # Limits
 //
-// If the default seeds miss a regression, add a program that shows it to member/released/random/fixed_test.go,
-// and raise the default of SEEDS in the Makefile to include that program.
+// A total may grow by 5%, or 25% for one style, plus a slack for each measure. The slacks are such that a measure's
+// totals are within these limits in 19 of 20 comparisons of the release with itself, with one run of each program.
+//
+// If a total exceeds its limit, the programs that differ run up to 16 times with each version, and their means count.
+// The total fails if it still exceeds the limit, and its growth is over five standard errors. So a program whose outcome
+// is a matter of luck fails nothing, whereas harm that several programs suffer in half of their runs does.
+//
+// There is no list of exceptions. If a change has an accepted price, give its figures in the changelog. If that price
+// exceeds a limit, the change needs a new baseline; see RELEASING.md.
+//
+// If the default seeds miss a regression, add a test with absolute bounds to member/released.
 package main
 
 import (
 	"context"
-	"errors"
 	"flag"
-	"fmt"
 	"log"
 	"os"
 	"os/signal"
 	"path/filepath"
 	"runtime"
 	"syscall"
-
-	"golang.org/x/sync/errgroup"
 )
 
 type config struct {
@@ -76,35 +81,5 @@ func check(ctx context.Context, c config) error {
 	if err != nil {
 		return err
 	}
-
-	comparisons := make([]comparison, c.seeds)
-	var workers errgroup.Group
-	workers.SetLimit(c.workers)
-	for i := range comparisons {
-		workers.Go(func() error {
-			comparisons[i] = compare(c.seed+i, subject, release)
-			if ctx.Err() == nil {
-				fmt.Print(comparisons[i])
-			}
-			return ctx.Err()
-		})
-	}
-	if err := workers.Wait(); err != nil {
-		return err
-	}
-	return summarize(comparisons)
-}
-
-// summarize prints the totals, and returns an error unless the upgrade is safe.
-func summarize(comparisons []comparison) error {
-	counts := make(map[verdict]int)
-	for _, c := range comparisons {
-		counts[c.verdict()]++
-	}
-	fmt.Printf("%d programs: %d worse, %d with known differences, %d better, %d failed\n",
-		len(comparisons), counts[worse], counts[knownWorse], counts[better], counts[failed])
-	if counts[worse]+counts[failed] > 0 {
-		return errors.New("restore the released behavior, or list an intended change in tools/programs/known.go")
-	}
-	return nil
+	return comparison{subject: subject, release: release, workers: c.workers, out: os.Stdout}.check(ctx, c.seed, c.seeds)
 }

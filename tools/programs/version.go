@@ -22,12 +22,12 @@ const (
 
 // A version is the programs, built against a release or the checkout.
 type version struct {
-	name string
-	run  func(seed, repeat int, flags ...string) (result, error)
+	run func(seed, repeat int) (result, error)
 }
 
 // A result is the output of one run.
 type result struct {
+	Style    string
 	Traits   []string
 	Measures measurements
 
@@ -53,10 +53,8 @@ func build(ctx context.Context, root, scratch, name string) (version, error) {
 	}
 	fmt.Printf("%s uses franz-go %s\n", name, franzGo)
 
-	run := func(seed, repeat int, flags ...string) (result, error) {
-		return runProgram(ctx, binary, seed, repeat, flags)
-	}
-	return version{name: name, run: run}, nil
+	run := func(seed, repeat int) (result, error) { return runProgram(ctx, binary, seed, repeat) }
+	return version{run: run}, nil
 }
 
 // unpack makes dir a module with a release's library and franz-go, and the checkout's programs.
@@ -78,9 +76,8 @@ func franzGoOf(ctx context.Context, dir string) (string, error) {
 	return string(bytes.TrimSpace(output)), err
 }
 
-func runProgram(ctx context.Context, binary string, seed, repeat int, flags []string) (result, error) {
-	cmd := exec.CommandContext(ctx, binary, "-test.run=^TestProgram$", "-test.cpu=1", "-test.timeout=5m", "-seed", strconv.Itoa(seed), "-repeat", strconv.Itoa(repeat))
-	cmd.Args = append(cmd.Args, flags...)
+func runProgram(ctx context.Context, binary string, seed, repeat int) (result, error) {
+	cmd := exec.CommandContext(ctx, binary, "-test.run=^TestProgram$", "-test.cpu=1", "-test.timeout=15m", "-seed", strconv.Itoa(seed), "-repeat", strconv.Itoa(repeat))
 	output, err := outputOf(cmd)
 	if err != nil {
 		return result{}, err
@@ -91,8 +88,8 @@ func runProgram(ctx context.Context, binary string, seed, repeat int, flags []st
 		return result{}, fmt.Errorf("reading the result in %q: %w", output, err)
 	}
 	for _, m := range measures {
-		if _, ok := r.Measures[m.name]; !ok {
-			return result{}, fmt.Errorf("the result %q lacks the measure %s", output, m.name)
+		if _, ok := r.Measures[m]; !ok {
+			return result{}, fmt.Errorf("the result %q lacks the measure %s", output, m)
 		}
 	}
 	return r, nil

@@ -9,6 +9,7 @@ import (
 
 // A result is what a user would see of a run.
 type result struct {
+	Style    style
 	Traits   []string
 	Measures map[string]int // less is better; tools/programs defines them
 }
@@ -71,7 +72,7 @@ func (r *run) audit() result {
 		r.checkCommit(row(id), trail)
 	}
 	r.checkOrder(trails)
-	return result{Traits: r.traits(), Measures: r.measure(trails)}
+	return result{Style: r.style, Traits: r.traits(), Measures: r.measure(trails)}
 }
 
 func (r *run) checkCommit(id row, t trail) {

@@ -304,21 +304,17 @@ func (p program) usesSink() bool {
 	return p.style == sink || p.style == filteredSink || p.style == timedSink
 }
 
-// hasOneAttempt includes the default with a retry topic.
-func (p program) hasOneAttempt() bool { return p.attempts == 1 || (p.attempts == 0 && p.retryTopic) }
-
 func (p program) has(f fault) bool { return slices.Contains(p.faults, f) }
 
-// traits describes the program. The known differences in tools/programs select programs by these.
+// traits describes the program.
 func (p program) traits() []string {
 	traits := slices.Concat(
 		trait("style", p.style), trait("by-key", p.byKey), trait("stateful", p.stateful), trait("run", p.usesRun), trait("mistaken", p.isMistaken),
 		trait("timeout", p.timeout), trait("joins-error", p.joinsError),
 		trait("batch", p.maxBatch), trait("batch-wait", p.batchWait), trait("tenants", p.tenants), trait("on-cancel", p.onCancel),
-		trait("on-interrupt", p.onInterrupt), trait("marks", p.marks), trait("repeats-interrupted", p.repeatsInterruptedWork()),
-		trait("policy", p.policy), trait("retry-topic", p.retryTopic), trait("attempts", p.attempts), trait("one-attempt", p.hasOneAttempt()),
-		trait("backoff", p.backoff),
-		trait("concurrency", p.concurrency), trait("stall", p.stallTimeout), trait("no-stall", p.stallTimeout == 0),
+		trait("on-interrupt", p.onInterrupt), trait("marks", p.marks),
+		trait("policy", p.policy), trait("retry-topic", p.retryTopic), trait("attempts", p.attempts), trait("backoff", p.backoff),
+		trait("concurrency", p.concurrency), trait("stall", p.stallTimeout),
 		trait("partitions", p.partitions), trait("live", p.live), trait("change", p.change), trait("latency", p.latency), trait("quota", p.quotaInterval),
 	)
 	for _, f := range p.faults {

@@ -24,7 +24,6 @@ import (
 var (
 	seedFlag   = flag.Uint64("seed", 1, "the seed of TestProgram")
 	repeatFlag = flag.Uint64("repeat", 0, "varies which writes of a flaky destination fail")
-	plainFlag  = flag.Bool("plain", false, "replace its handler with a plain Each")
 	logFlag    = flag.Bool("log", false, "print its writes and the members' log")
 )
 
@@ -38,10 +37,6 @@ const (
 // TestProgram prints the line that tools/programs reads.
 func TestProgram(t *testing.T) {
 	p := programOf(*seedFlag)
-	if *plainFlag {
-		p.style = each
-		p.stateful = false
-	}
 	luck := rand.New(rand.NewPCG(*seedFlag, *repeatFlag+1))
 	line, err := json.Marshal(execute(t, p, luck, nil))
 	if err != nil {
