@@ -29,6 +29,7 @@ func TestSmoke(t *testing.T) {
 	harness.RunOnOwnCluster(t, []harness.ClusterTest{
 		{Name: "the computed coordinator matches FindCoordinator", Run: computedCoordinatorMatchesFindCoordinator},
 		{Name: "a custom assignor decides who consumes", Run: customAssignorDecides},
+		{Name: "the group's leader is found behind several fetches of commits", Run: leaderIsFoundBehindCommits},
 		{Name: "Lead fails over and no record is lost", Run: leaderProcessIsReplaced},
 		{Name: "a killed controller is replaced", Run: controllerIsReplaced},
 		{Name: "a killed partition leader is replaced in replica order", Run: partitionLeaderIsReplaced},
@@ -71,6 +72,26 @@ func customAssignorDecides(t *testing.T, c *cluster.Cluster) {
 		all, ofCanary := harness.Distinct(stable, canary), harness.Distinct(canary)
 		return all == records && ofCanary > 0, fmt.Sprintf("the canary handled %d of %d records", ofCanary, all)
 	})
+}
+
+// leaderIsFoundBehindCommits writes over 3 MiB of commits after the last rebalance. A fetch of 1 MiB then ends in
+// the middle of a batch.
+func leaderIsFoundBehindCommits(t *testing.T, c *cluster.Cluster) {
+	topic, group := harness.NewTopic(t, c, 1), harness.UniqueName(t, "group")
+	reader := harness.StartReader(t, c, group, topic)
+	leader, generation := reader.AwaitMembership(t)
+	harness.Flood(t, c, harness.Neighbor(group), topic, 30_000)
+
+	// Without the option, a busy machine could exceed the default time limit.
+	in := inspect.New(harness.NewClient(t, c), inspect.LogBudget(0, 0, harness.Patience))
+	answer, err := in.Groups(t.Context(), group)
+	if err != nil || len(answer.Data) != 1 {
+		t.Fatal(err, answer.Errors)
+	}
+	got := answer.Data[0]
+	if got.Leader == nil || *got.Leader != leader || got.Generation == nil || *got.Generation != generation {
+		t.Errorf("got %+v with the warnings %v, want the leader %s of generation %d", got, answer.Warnings, leader, generation)
+	}
 }
 
 // controllerDeadline limits the time from a controller's death until its successor is shown. It

@@ -15,24 +15,24 @@ const (
 )
 
 // Batches splits the raw bytes of a fetch response into record batches, so that the caller can
-// decompress them one at a time. If the data ends in the middle of a batch, the incomplete batch is
-// yielded last.
+// decompress them one at a time. It omits an incomplete last batch, with which a broker ends a full
+// response. The next fetch returns that batch again.
 //
 // Low-level: most programs use [Read] or inspect.Inspector.OffsetsLog.
 func Batches(raw []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
-		for len(raw) > 0 {
-			end := len(raw)
-			if len(raw) > batchHead {
-				length := int64(int32(binary.BigEndian.Uint32(raw[8:]))) + batchHead
-				if length > batchHead && length < int64(len(raw)) {
-					end = int(length)
-				}
-			}
-			if !yield(raw[:end]) {
+		for len(raw) > batchHead {
+			size := batchHead + int64(int32(binary.BigEndian.Uint32(raw[8:])))
+			if size > int64(len(raw)) {
 				return
 			}
-			raw = raw[end:]
+			if size <= batchHead { // corrupt, which the decoder reports
+				size = int64(len(raw))
+			}
+			if !yield(raw[:size]) {
+				return
+			}
+			raw = raw[size:]
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The batches are the whole input, and their bounds and record counts are those that kmsg reads.
+// The batches are the input up to an incomplete batch, and their bounds and record counts are those that kmsg reads.
 func FuzzBatches(f *testing.F) {
 	batch := kmsg.RecordBatch{FirstOffset: 7, Magic: 2, NumRecords: 3, Records: []byte("records")}
 	batch.Length = int32(len(batch.AppendTo(nil)) - batchHead)
@@ -30,8 +30,8 @@ func FuzzBatches(f *testing.F) {
 			}
 			rest = rest[len(batch):]
 		}
-		if len(rest) > 0 {
-			t.Errorf("got no batch for the last %d bytes, want one", len(rest))
+		if new(kmsg.RecordBatch).ReadFrom(rest) == nil {
+			t.Errorf("got no batch for the last %d bytes, which hold a complete one", len(rest))
 		}
 	})
 }

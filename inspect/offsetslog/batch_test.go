@@ -18,8 +18,8 @@ func TestBatchesOf(t *testing.T) {
 		"nothing":         {nil, nil},
 		"one":             {batch(70), []int{70}},
 		"three":           {append(append(batch(70), batch(61)...), batch(90)...), []int{70, 61, 90}},
-		"truncated":       {append(batch(70), batch(80)[:40]...), []int{70, 40}},
-		"a stub":          {append(batch(70), 1, 2), []int{70, 2}},
+		"truncated":       {append(batch(70), batch(80)[:40]...), []int{70}},
+		"a stub":          {append(batch(70), 1, 2), []int{70}},
 		"no length":       {make([]byte, 50), []int{50}},
 		"negative length": {append([]byte{0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff}, make([]byte, 50)...), []int{62}},
 	} {
