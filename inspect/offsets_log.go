@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -29,6 +30,8 @@ type LogRange struct {
 	Limit int
 
 	until time.Time // if set, the log is taken to end then
+	// seeks, if set, accepts an entry without which reading continues past the default budget.
+	seeks func(LogEntry) bool
 }
 
 const (
@@ -174,9 +177,12 @@ func (in *Inspector) readHistory(ctx context.Context, topic *rpc.OffsetsTopic, g
 	defer cancel()
 	var collector *historyCollector
 	err := in.withLogReader(ctx, topic, partition, func(reader *rpc.LogReader) error {
-		ctx, cancel := context.WithTimeoutCause(ctx, in.log.Wait, errLogWait)
+		collector = newHistoryCollector(group, partition, within, in.log)
+		if within.seeks != nil && !in.fixedLogBudget {
+			reader.Budget = searchBudget(ctx)
+		}
+		ctx, cancel := context.WithTimeoutCause(ctx, reader.Budget.Wait, errLogWait)
 		defer cancel()
-		collector = newHistoryCollector(group, partition, within)
 		err := collector.collect(ctx, reader)
 		outOfTime := err != nil && errors.Is(context.Cause(ctx), errLogWait)
 		if outOfTime && collector.result.Records > 0 {
@@ -188,6 +194,16 @@ func (in *Inspector) readHistory(ctx context.Context, topic *rpc.OffsetsTopic, g
 		return nil, nil, err
 	}
 	return collector.history(), collector.ids, err
+}
+
+// searchBudget replaces the default budget in a search for an old rebalance, which may be behind millions of commits.
+// As in the search for a leader, only time limits it: half of what is left, but no less than by default.
+func searchBudget(ctx context.Context) rpc.LogBudget {
+	wait := rpc.MaxStep
+	if deadline, ok := ctx.Deadline(); ok {
+		wait = max(time.Until(deadline)/2, rpc.DefaultLogBudget.Wait)
+	}
+	return rpc.LogBudget{Records: math.MaxInt64, Bytes: math.MaxInt64, Wait: wait}
 }
 
 func (in *Inspector) historyProblem(err error, partition int32, history *OffsetsHistory) Problem {

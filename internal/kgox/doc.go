@@ -13,6 +13,7 @@
 //
 //   - Options: the name and value of a kgo.Opt, a client's group [Settings], and
 //     the parts of a kgo.Offset.
+//   - [Leader.List], which lists offsets and verifies lookups by time.
 //   - Dialers that make kgo retry refused and closed connections.
 //   - [IsConnectFailure], which recognizes the errors of dials and logins.
 //   - [Connections], which closes a client's connections to a broker that hangs.

@@ -224,7 +224,7 @@ func (l *logTail) fetch(ctx context.Context, partitions []int32, wait bool) erro
 	if wait {
 		waits = tailWait
 	}
-	req := rpc.LogRequest(known.offsetsID, from, tailBytes, waits)
+	req := rpc.LogRequest(rpc.OffsetsTopicName, known.offsetsID, from, tailBytes, waits)
 	resp, at, err := sendLimited[*kmsg.FetchResponse](ctx, l.watcher, l.node, true, pollTimeout, req)
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)

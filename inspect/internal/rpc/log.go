@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect/offsetslog"
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/xtime"
 )
 
@@ -41,23 +42,26 @@ const (
 var (
 	ErrBudget   = errors.New("the read limit was reached")
 	ErrLogStart = errors.New("reached the start of the log")
-	ErrNoOffset = errors.New("no record at or after that time")
+	errNoOffset = errors.New("no record at or after that time")
 )
 
-// LogReader reads one partition of __consumer_offsets from its leader.
+// LogReader reads one partition from its leader, with markers and aborted records.
 type LogReader struct {
 	Cluster   *Cluster
 	Node      int32
-	TopicID   [16]byte
+	Topic     string
+	TopicID   [16]byte // may be zero
 	Partition int32
 	Budget    LogBudget
 	Inflater  kgo.Decompressor
+
+	oneBatch bool // a fetch returns no more than that
 }
 
 // Bounds returns the log start offset and the high watermark.
 func (l *LogReader) Bounds(ctx context.Context) (start, end int64, err error) {
-	if start, err = l.ListOffset(ctx, timestampStart); err == nil {
-		end, err = l.ListOffset(ctx, timestampEnd)
+	if start, err = l.listOffset(ctx, timestampStart); err == nil {
+		end, err = l.listOffset(ctx, timestampEnd)
 	}
 	return start, end, err
 }
@@ -115,7 +119,7 @@ func (l *LogReader) Scan(ctx context.Context, low, end int64, visit func(*kgo.Re
 		case next > at:
 			at = next
 		case len(fetched.RecordBatches) > 0:
-			return fmt.Errorf("reading %s-%d at offset %d: the fetch response makes no progress", OffsetsTopicName, l.Partition, at)
+			return fmt.Errorf("reading %s-%d at offset %d: the fetch response makes no progress", l.Topic, l.Partition, at)
 		case throttled > 0:
 			// A throttled fetch returns no records.
 			if !xtime.Sleep(ctx, throttled) {
@@ -136,7 +140,7 @@ func (l *LogReader) read(batch []byte, at, end int64, visit func(*kgo.Record)) (
 	}
 	records, next, err := RecordsOf(batch, l.Partition, at, l)
 	if err != nil {
-		return at, fmt.Errorf("reading %s-%d at offset %d: %w", OffsetsTopicName, l.Partition, at, err)
+		return at, fmt.Errorf("reading %s-%d at offset %d: %w", l.Topic, l.Partition, at, err)
 	}
 	l.Budget.Records -= int64(len(records))
 	for _, r := range records {
@@ -148,13 +152,13 @@ func (l *LogReader) read(batch []byte, at, end int64, visit func(*kgo.Record)) (
 	return next, nil
 }
 
-// RecordsOf decodes one batch of __consumer_offsets. It returns the records from offset at,
+// RecordsOf decodes one batch. It returns the records from offset at,
 // including control records, and the offset after the batch.
 func RecordsOf(batch []byte, partition int32, at int64, inflater kgo.Decompressor) ([]*kgo.Record, int64, error) {
 	raw := kmsg.NewFetchResponseTopicPartition()
 	raw.Partition, raw.RecordBatches = partition, batch
 	found, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
-		Topic: OffsetsTopicName, Partition: partition, Offset: at, KeepControlRecords: true,
+		Partition: partition, Offset: at, KeepControlRecords: true,
 	}, &raw, inflater, nil)
 	return found.Records, next, found.Err
 }
@@ -189,44 +193,44 @@ const (
 	timestampEnd   int64 = -1
 )
 
-// ListOffset returns the first offset at or after timestamp (in milliseconds), or ErrNoOffset if
+// listOffset returns the first offset at or after timestamp (in milliseconds), or errNoOffset if
 // there is none. It also accepts timestampStart and timestampEnd.
-func (l *LogReader) ListOffset(ctx context.Context, timestamp int64) (int64, error) {
-	id := PartitionID{Topic: OffsetsTopicName, Partition: l.Partition}
-	req := OffsetsRequest([]PartitionID{id}, func(PartitionID) int64 { return timestamp })
+func (l *LogReader) listOffset(ctx context.Context, timestamp int64) (int64, error) {
+	id := PartitionID{Topic: l.Topic, Partition: l.Partition}
+	req := kgox.OffsetsRequest([]PartitionID{id}, func(PartitionID) int64 { return timestamp })
 	resp, err := One[*kmsg.ListOffsetsResponse](ctx, l.Cluster, l.Node, req)
 	if err != nil {
 		return 0, err
 	}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			if t.Topic != OffsetsTopicName || p.Partition != l.Partition {
+			if t.Topic != l.Topic || p.Partition != l.Partition {
 				continue
 			}
 			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
 				return 0, err
 			}
 			if p.Offset < 0 && timestamp >= 0 {
-				return 0, ErrNoOffset
+				return 0, errNoOffset
 			}
 			if p.Offset < 0 {
-				return 0, fmt.Errorf("the broker returned the invalid offset %d for %s-%d", p.Offset, OffsetsTopicName, l.Partition)
+				return 0, fmt.Errorf("the broker returned the invalid offset %d for %s-%d", p.Offset, l.Topic, l.Partition)
 			}
 			return p.Offset, nil
 		}
 	}
-	return 0, fmt.Errorf("the broker's response omits %s-%d", OffsetsTopicName, l.Partition)
+	return 0, fmt.Errorf("the broker's response omits %s-%d", l.Topic, l.Partition)
 }
 
-// LogOffset is the offset from which to read a partition of __consumer_offsets.
+// LogOffset is the offset from which to read a partition.
 type LogOffset struct {
 	Partition int32
 	Offset    int64
 }
 
-// LogRequest builds a Fetch request for up to maxBytes of __consumer_offsets. The broker waits up
+// LogRequest builds a Fetch request for up to maxBytes of a topic. The broker waits up
 // to wait for new records.
-func LogRequest(topicID [16]byte, from []LogOffset, maxBytes int32, wait time.Duration) kmsg.Request {
+func LogRequest(name string, topicID [16]byte, from []LogOffset, maxBytes int32, wait time.Duration) kmsg.Request {
 	req := kmsg.NewPtrFetchRequest()
 	req.ReplicaID = -1
 	req.MinBytes = 1
@@ -234,8 +238,8 @@ func LogRequest(topicID [16]byte, from []LogOffset, maxBytes int32, wait time.Du
 	req.MaxWaitMillis = int32(wait.Milliseconds())
 	req.SessionEpoch = -1 // no session
 	topic := kmsg.NewFetchRequestTopic()
-	topic.Topic = OffsetsTopicName // up to v12
-	topic.TopicID = topicID        // since v13
+	topic.Topic = name      // up to v12
+	topic.TopicID = topicID // since v13
 	for _, at := range from {
 		partition := kmsg.NewFetchRequestTopicPartition()
 		partition.Partition = at.Partition
@@ -262,7 +266,11 @@ func (fetchByName) MaxVersion() int16 { return 12 }
 // fetch returns the partition's data from offset at, and the broker's throttle time. It uses
 // read_uncommitted, because group metadata records are never transactional.
 func (l *LogReader) fetch(ctx context.Context, at int64) (*kmsg.FetchResponseTopicPartition, time.Duration, error) {
-	req := LogRequest(l.TopicID, []LogOffset{{l.Partition, at}}, fetchBytes, 100*time.Millisecond)
+	maxBytes := int32(fetchBytes)
+	if l.oneBatch {
+		maxBytes = 1
+	}
+	req := LogRequest(l.Topic, l.TopicID, []LogOffset{{l.Partition, at}}, maxBytes, 100*time.Millisecond)
 	resp, err := One[*kmsg.FetchResponse](ctx, l.Cluster, l.Node, req)
 	if err != nil {
 		return nil, 0, err
@@ -272,8 +280,8 @@ func (l *LogReader) fetch(ctx context.Context, at int64) (*kmsg.FetchResponseTop
 	}
 	for _, t := range resp.Topics {
 		for i, p := range t.Partitions {
-			isOffsetsTopic := t.Topic == OffsetsTopicName || t.TopicID == l.TopicID
-			if !isOffsetsTopic || p.Partition != l.Partition {
+			isTopic := t.Topic == l.Topic || t.TopicID == l.TopicID
+			if !isTopic || p.Partition != l.Partition {
 				continue
 			}
 			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
@@ -282,7 +290,7 @@ func (l *LogReader) fetch(ctx context.Context, at int64) (*kmsg.FetchResponseTop
 			return &t.Partitions[i], time.Duration(resp.ThrottleMillis) * time.Millisecond, nil
 		}
 	}
-	return nil, 0, fmt.Errorf("the broker's response omits %s-%d", OffsetsTopicName, l.Partition)
+	return nil, 0, fmt.Errorf("the broker's response omits %s-%d", l.Topic, l.Partition)
 }
 
 // BoundedInflater fails with ErrBudget once it has decompressed Left bytes in total.

@@ -118,6 +118,28 @@ func WriteLog(t testing.TB, fake Fake, partition int32, records ...kgo.Record) {
 	}
 }
 
+// EmptySegment makes each lookup of a time up to until find no record. Kafka does that if compaction has emptied a
+// segment that was written until then.
+func EmptySegment(fake Fake, until time.Time) {
+	fake.ControlKey(kmsg.ListOffsets.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		fake.KeepControl()
+		resp := req.ResponseKind().(*kmsg.ListOffsetsResponse)
+		for _, t := range req.(*kmsg.ListOffsetsRequest).Topics {
+			topic := kmsg.ListOffsetsResponseTopic{Topic: t.Topic}
+			for _, p := range t.Partitions {
+				if p.Timestamp < 0 || p.Timestamp > until.UnixMilli() {
+					return nil, nil, false
+				}
+				none := kmsg.NewListOffsetsResponseTopicPartition()
+				none.Partition = p.Partition
+				topic.Partitions = append(topic.Partitions, none)
+			}
+			resp.Topics = append(resp.Topics, topic)
+		}
+		return resp, nil, true
+	})
+}
+
 // Listen calls serve for each connection until the test ends, and returns the listening address.
 func Listen(t testing.TB, serve func(net.Conn)) string {
 	t.Helper()

@@ -10,13 +10,13 @@ import (
 	"github.com/groupkit/groupkit/member/internal/request"
 )
 
-// listByTime returns the first offset at or after the time of each offset that has one, or -1 if there is no such
-// record. It omits those that it cannot list. In offsets, it replaces each kgo.LookbackOffset with its time.
+// listByTime returns the first offset at or after the time of each offset that has one, as request.Offsets
+// does. It omits those that it cannot list. In offsets, it replaces each kgo.LookbackOffset with its time.
 func (r *Resolver) listByTime(ctx context.Context, offsets map[kgox.TopicPartition]kgox.OffsetParts) map[kgox.TopicPartition]int64 {
 	isolation := kgox.IsolationOf(r.client)
 	var lookbacks []kgox.TopicPartition
 	for tp, o := range offsets {
-		if o.Lookback != "" && !o.Rewinds {
+		if looksBack(o) {
 			lookbacks = append(lookbacks, tp)
 		}
 	}
@@ -36,6 +36,8 @@ func (r *Resolver) listByTime(ctx context.Context, offsets map[kgox.TopicPartiti
 	}
 	return request.OffsetsAt(ctx, r.channel, timestamps, isolation)
 }
+
+func looksBack(o kgox.OffsetParts) bool { return o.Lookback != "" && !o.Rewinds }
 
 // lasting returns an offset that selects the same record whenever it is resolved, in place of one that Resolve could
 // not resolve at the given time. chosen is what Resolve has made of that offset.
