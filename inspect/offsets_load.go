@@ -67,16 +67,16 @@ type GroupWrites struct {
 	// TransactionalPerSecond is the part that is offsets committed in transactions, and their markers.
 	TransactionalPerSecond float64 `json:"transactionalPerSecond"`
 	BytesPerSecond         float64 `json:"bytesPerSecond"`
-	// Estimated reports that the rates are extrapolated from the first part of the sample.
+	// Estimated reports that the rates are extrapolated from a part of the sample.
 	Estimated bool `json:"estimated"`
 }
 
 // OffsetsLoad shows which groups load the coordinators. It samples __consumer_offsets for the given duration,
 // or 5 seconds if that is not positive, but for at most half of the time until the context's deadline.
 //
-// It then reads the sample's records, within one [LogBudget] for all partitions. If that cuts a partition short,
-// its groups are [GroupWrites.Estimated], with the warning [CodeLogTruncated]. If a partition cannot be read, Errors
-// says so, and its groups are missing.
+// It then reads the sample's records, within one [LogBudget] for all partitions. If that or compaction cuts a
+// partition short, its groups are [GroupWrites.Estimated], with the warning [CodeLogTruncated]. If a partition cannot be
+// read, Errors says so, and its groups are missing.
 //
 // Record rates require DESCRIBE on __consumer_offsets; without it, Data is nil. Groups and bytes also require READ.
 // Log sizes require DESCRIBE on the cluster; without it, there is a warning.

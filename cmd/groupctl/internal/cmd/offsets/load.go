@@ -38,7 +38,8 @@ busiest partitions and groups. Use -o wide or -o json for all of them. Nothing i
 The other records of a group come from rebalances and deletions.
 
 The record rates of coordinators and partitions come from end offsets. The groups come from
-reading about 500,000 records or 64 MiB at most. Beyond that, they are marked as ESTIMATED.
+reading about 500,000 records or 64 MiB at most. Beyond that, or after compaction,
+they are marked as ESTIMATED.
 
 --timeout is in addition to the sample.
 
