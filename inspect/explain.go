@@ -62,8 +62,8 @@ const (
 // While polling, it samples the group's offsets, once a second or at most 30 times. Afterwards it
 // reads the lag as [Inspector.DescribeGroups] does with [GroupDetails.Age]. For lagging
 // partitions, it looks up the log end offsets at the times of earlier commits, with up to 34
-// ListOffsets requests per leader. This finds stalled partitions, growing lag, abandoned topics and
-// overloaded members, whatever the commit interval. Three of these requests also cover the other
+// lookups per leader. This finds stalled partitions, growing lag, abandoned topics and
+// overloaded members, whatever the commit interval. Three of these lookups also cover the other
 // partitions with uneven traffic, to measure their rates over a longer period.
 //
 // If Explaining.For is at least 5 seconds, and the group is then rebalancing or has not committed a
@@ -84,7 +84,9 @@ const (
 // timestamps of new records visibly disagree, Explain corrects for that and warns with [CodeClockSkew].
 //
 // From __consumer_offsets, Explain reads at most the latest 50,000 rebalance entries and 50,000
-// commits, within [LogBudget]. Polling stops once it has recorded 200,000 events. If a limit is
+// commits. Unless [LogBudget] is set, it reads back to the last rebalance before the period, however many
+// commits follow that. Rebalances and commits may each take half of the time until the context's
+// deadline, or 30 seconds if it has none. Polling stops once it has recorded 200,000 events. If a limit is
 // reached or some polls fail, a warning gives the period that is not covered.
 //
 // If the brokers hide __consumer_offsets, Explain looks for the group on every broker. It then

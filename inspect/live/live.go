@@ -83,11 +83,11 @@ func (r *reader) warn(code inspect.Code, target, format string, args ...any) {
 //
 // It requires DESCRIBE on the group and its topics.
 func Read(ctx context.Context, in *inspect.Inspector, group string, options Options) (inspect.Answer[*Group], error) {
-	// Members with a custom assignor announce their leader, so its search need not last until the deadline.
+	r := &reader{in: in}
+	seen, g := r.read(ctx, group)
 	budgeted := *in
 	inspect.LogBudget(0, 0, 0)(&budgeted)
-	r := &reader{in: &budgeted}
-	seen, g := r.read(ctx, group)
+	r.in = &budgeted // the weights need no second search for the leader
 	if g != nil && options.WeighLag && !r.lag(ctx, g) {
 		g = nil
 	}
