@@ -1,7 +1,7 @@
 package kgox
 
 import (
-	"errors"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -12,16 +12,72 @@ import (
 )
 
 func TestKgoPassesTheRuntimeChecks(t *testing.T) {
-	if err := Check(); err != nil || !canTakeHooks() {
-		t.Errorf("got %v, and hooks can be taken: %t; want nil and true", err, canTakeHooks())
+	for _, p := range allProbes() {
+		if !p.passes {
+			t.Errorf("a probe failed: %s", p.problem)
+		}
+	}
+	if !canTakeHooks() {
+		t.Error("hooks cannot be taken")
 	}
 }
 
 func TestCheckNamesBothVersions(t *testing.T) {
-	changed := errors.New("something has changed")
-	err := runChecks("v1.99.0", checkNames, func() error { return changed })
-	if !errors.Is(err, changed) || !strings.Contains(err.Error(), "v1.99.0") || !strings.Contains(err.Error(), testedVersion) {
-		t.Errorf("got %v, want the cause and both versions", err)
+	err := check("v1.99.0", []probe{{passes: true}, {problem: "something has changed"}}, nil)
+	for _, want := range []string{"something has changed", "v1.99.0", testedVersion} {
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want it to contain %q", err, want)
+		}
+	}
+}
+
+func TestCheckRejectsOnlyAProgramWithTheChangedOption(t *testing.T) {
+	renamed := []probe{probeName("FormerName", kgo.KeepControlRecords())}
+	if err := check("v1.99.0", renamed, []kgo.Opt{kgo.ConsumeRegex(), nil}); err != nil {
+		t.Errorf("got %v for a program without the option, want nil", err)
+	}
+	if err := check("v1.99.0", renamed, []kgo.Opt{kgo.KeepControlRecords()}); err == nil {
+		t.Error("got nil for a program with the option, want an error")
+	}
+}
+
+func TestCheckRejectsOnlyAProgramWithAMisreadOffset(t *testing.T) {
+	programs := map[string][]kgo.Opt{
+		"default":   nil,
+		"start":     {kgo.ConsumeStartOffset(kgo.NewOffset().AtStart())},
+		"committed": {kgo.ConsumeStartOffset(kgo.NewOffset().AtCommitted())},
+		"end":       {kgo.ConsumeStartOffset(kgo.NewOffset().AtEnd())},
+		"relative":  {kgo.ConsumeStartOffset(kgo.NewOffset().AtEnd().Relative(-100))},
+		"time":      {kgo.ConsumeResetOffset(kgo.NewOffset().AfterMilli(1e12))},
+		"lookback":  {kgo.ConsumeStartOffset(kgo.LookbackOffset(time.Hour))},
+		"rewind":    {kgo.ConsumeResetOffset(kgo.RewindOffset(time.Hour))},
+		"adjusted":  {sampleAdjust},
+	}
+	for name, c := range map[string]struct {
+		misread  func(*OffsetParts)
+		rejected []string
+	}{
+		"nothing":  {func(*OffsetParts) {}, nil},
+		"Relative": {func(o *OffsetParts) { o.Relative = 0 }, []string{"adjusted", "relative"}},
+		"ByTime":   {func(o *OffsetParts) { o.ByTime = false }, []string{"adjusted", "end", "time"}},
+		"Rewinds":  {func(o *OffsetParts) { o.Rewinds = false }, []string{"adjusted", "rewind"}},
+		"Lookback": {func(o *OffsetParts) { o.Lookback = "" }, []string{"adjusted", "lookback", "rewind"}},
+		"At":       {func(o *OffsetParts) { o.At = 0 }, slices.Sorted(maps.Keys(programs))},
+	} {
+		probes := probeOffsets(func(o kgo.Offset) OffsetParts {
+			parts := PartsOf(o)
+			c.misread(&parts)
+			return parts
+		})
+		var rejected []string
+		for _, program := range slices.Sorted(maps.Keys(programs)) {
+			if check("v1.99.0", probes, programs[program]) != nil {
+				rejected = append(rejected, program)
+			}
+		}
+		if !slices.Equal(rejected, c.rejected) {
+			t.Errorf("if %s is misread: got %v rejected, want %v", name, rejected, c.rejected)
+		}
 	}
 }
 

@@ -64,7 +64,7 @@ func options() map[string]option {
 	group, versions := kgo.ConsumerGroup("g"), kversion.V2_8_0()
 	ctx, at := context.WithValue(context.Background(), marker{}, 1), kgo.NewOffset().At(7)
 	return map[string]option{
-		"AdjustFetchOffsetsFn": satisfies(kgo.AdjustFetchOffsetsFn(func(context.Context, offsets) (offsets, error) { return nil, errMarker }), "adjustFunc",
+		"AdjustFetchOffsetsFn": satisfies(kgo.AdjustFetchOffsetsFn(func(context.Context, offsets) (offsets, error) { return nil, errMarker }), "AdjustFunc",
 			func(f offsetsFn) bool { _, err := f(ctx, nil); return err == errMarker }),
 		"AllowAutoTopicCreation":    is(kgo.AllowAutoTopicCreation(), "bool", true),
 		"AlwaysRetryEOF":            is(kgo.AlwaysRetryEOF(), "bool", true),
@@ -104,7 +104,7 @@ func options() map[string]option {
 		"RebalanceTimeout":          is(kgo.RebalanceTimeout(d), "time.Duration", d),
 		"SeedBrokers":               is(kgo.SeedBrokers("127.0.0.1:1"), "[]string", []string{"127.0.0.1:1"}),
 		"ServerSideBalancer":        is(kgo.ServerSideBalancer(), "bool", true, group),
-		"OnOffsetsFetched": satisfies(kgo.OnOffsetsFetched(func(context.Context, *kgo.Client, *kmsg.OffsetFetchResponse) error { return errMarker }), "fetchedFunc",
+		"OnOffsetsFetched": satisfies(kgo.OnOffsetsFetched(func(context.Context, *kgo.Client, *kmsg.OffsetFetchResponse) error { return errMarker }), "FetchedFunc",
 			func(f func(context.Context, *kgo.Client, *kmsg.OffsetFetchResponse) error) bool {
 				return f(ctx, nil, nil) == errMarker
 			}),
