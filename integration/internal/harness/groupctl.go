@@ -117,7 +117,11 @@ func (g Groupctl) TryJSON(t *testing.T, code int, data any, args ...string) (Env
 		t.Fatalf("%q: %v in %s", args, err, &stdout)
 	}
 	// A broker that leads nothing has a skew of -1.
-	if out := strings.ReplaceAll(stdout.String(), `"skew": -1`, ""); strings.Contains(out, ": -1,") || strings.Contains(out, ": -1\n") {
+	out := strings.ReplaceAll(stdout.String(), `"skew": -1`, "")
+	if a.Schema == "groupctl/v1/group-reset" { // it commits this value for no epoch
+		out = strings.ReplaceAll(out, `"leaderEpoch": -1`, "")
+	}
+	if strings.Contains(out, ": -1,") || strings.Contains(out, ": -1\n") {
 		t.Errorf("%q: got -1 for an unknown value, want null: %s", args, &stdout)
 	}
 	if data != nil {
