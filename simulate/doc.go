@@ -201,8 +201,7 @@
 // By chance, kgo is worse than itself in 1.6% of the seeds. The command fails if members exceed that rate by more than
 // three standard deviations and one seed. That rate covers the environments in which a heartbeat takes under 30% of the
 // session timeout, so that a lease can hold through a rebalance. From 50% on, no lease with one heartbeat in flight can
-// hold at all, and the seed is also left out of the totals. "make simulate" runs its fixed seeds in three phases, and
-// fails if a seed is worse in at least two.
+// hold at all, and the seed is also left out of the totals. The nightly workflow runs new seeds.
 //
 // # Reproducing a run
 //

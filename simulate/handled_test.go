@@ -15,6 +15,8 @@ import (
 type ledger struct {
 	mu      sync.Mutex
 	handled map[int32]map[int64]int // by partition and offset
+
+	longestWait time.Duration // from producing a record until it was first handled
 }
 
 // handler returns a handler that counts records in order, and takes the given time for each.
@@ -33,9 +35,28 @@ func (l *ledger) handler(takes time.Duration) member.Handler {
 		if l.handled[r.Partition] == nil {
 			l.handled[r.Partition] = map[int64]int{}
 		}
+		if l.handled[r.Partition][r.Offset] == 0 {
+			l.longestWait = max(l.longestWait, time.Since(r.Timestamp))
+		}
 		l.handled[r.Partition][r.Offset]++
 		return nil
 	})
+}
+
+// has reports whether a record was handled.
+func (l *ledger) has(partition int32, offset int64) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.handled[partition][offset] > 0
+}
+
+// takeLongestWait returns the longest wait of the records that were handled since the previous call.
+func (l *ledger) takeLongestWait() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	longest := l.longestWait
+	l.longestWait = 0
+	return longest
 }
 
 // counts returns how many records of "t" there are, were never handled, and were handled

@@ -1,5 +1,5 @@
 # walks.sh and compare.sh source this file. It runs the test that the array $flags selects, in one process per seed,
-# for $count seeds (or $default_count). It reads SEED, EVENTS, REQUESTS, RESULTS and COMPARE. Afterwards, the file
+# for $count seeds (or $default_count). It reads SEED, EVENTS, REQUESTS and RESULTS. Afterwards, the file
 # $results has a line for each seed, $began is the start time, and $code is 1 if a seed failed.
 results=${RESULTS:+$(realpath "$RESULTS")}
 cd "$(dirname "$0")"
@@ -83,19 +83,7 @@ export -f run processor
 export work results processors GROUPKIT_SIMULATE=$work GOMAXPROCS=1 GOGC=off GOMEMLIMIT=off GODEBUG=adaptivestackstart=0
 began=$(date +%s)
 code=0
-run_all() { xargs -P "$slots" --process-slot-var SLOT -I SEED bash -c 'run "$@"' run SEED "$@"; }
-run_all "${flags[@]}" <<<"$seeds" || code=1
-if [ -n "${COMPARE:-}" ]; then
-  for phase in 0 1 2; do
-    tr , '\n' <<<"$COMPARE" | results=$work/compared run_all -test.run 'TestNeverWorseThanKgo$' -phase $phase || code=1
-  done
-  # Any change of the code shifts the schedule, so a single worse phase can be bad luck.
-  worse=$(sed -n 's/^seed \([0-9]*\): worse.*/\1/p' "$work/compared" | sort | uniq -d)
-  for seed in $worse; do
-    echo "seed $seed is worse than kgo in most phases. To reproduce: make compare SEED=$seed EVENTS=1, with PHASE=0, 1 or 2"
-    code=1
-  done
-fi
+xargs -P "$slots" --process-slot-var SLOT -I SEED bash -c 'run "$@"' run SEED "${flags[@]}" <<<"$seeds" || code=1
 
 rm "$work"/*.in # stops the JVMs
 for pipe in "${held[@]}"; do exec {pipe}>&-; done

@@ -41,7 +41,6 @@
 #            responses from that time on
 #   RESULTS  a file that gets a line for each run; the summary covers all its lines. The output of a
 #            failed run is saved as RESULTS.SEED.
-#   COMPARE  seeds of compare.sh to run afterwards in three phases, separated by commas. They reuse the build and the JVMs.
 #
 # Runs use a deterministic copy of Go's runtime: see seeded.sh.
 set -euo pipefail

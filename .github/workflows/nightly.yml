@@ -50,6 +50,17 @@ jobs:
           seed=$((100000000 + GITHUB_RUN_NUMBER * 10000 + JOB_INDEX * 1000))
           make simulate SEED="$seed" SEEDS=250 HOURS=2 TIMEOUTS="$TIMEOUTS"
 
+  compare:
+    name: Members compared with kgo on new seeds
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - run: make compare SEED="$((100000000 + GITHUB_RUN_NUMBER * 1000))" SEEDS=300
+
   components:
     name: List the components to mutate
     runs-on: ubuntu-24.04
