@@ -209,7 +209,9 @@ func (w *randomRun) produceResults(ctx context.Context, p *runProcess, records [
 	w.deferred.produced.Add(1)
 	var results []*kgo.Record
 	for _, r := range records {
-		results = append(results, &kgo.Record{Topic: resultTopic, Value: r.Value})
+		value := slices.Clone(r.Value)
+		defer clear(value) // as if it were a pooled buffer
+		results = append(results, &kgo.Record{Topic: resultTopic, Value: value})
 	}
 	defer w.c.scramble(results)
 	return p.member.Produce(ctx, results...)

@@ -51,6 +51,24 @@ func Copy(records []*kgo.Record) []*kgo.Record {
 		payload += kgox.PayloadOf(r)
 	}
 	data := make([]byte, 0, payload)
+	copies, pointers := make([]kgo.Record, len(records)), make([]*kgo.Record, len(records))
+	for i, r := range records {
+		c := &copies[i]
+		*c = *r
+		data = moveBytes(c, data)
+		for j, h := range c.Headers {
+			c.Headers[j].Key = strings.Clone(h.Key)
+		}
+		pointers[i] = c
+	}
+	return pointers
+}
+
+// Unshare gives r its own key, value and headers, so that their source can be reused. All bytes take one allocation.
+func Unshare(r *kgo.Record) { moveBytes(r, make([]byte, 0, kgox.PayloadOf(r))) }
+
+// moveBytes appends the key, value and header values of r to data, which must not be nil, and points r at them.
+func moveBytes(r *kgo.Record, data []byte) []byte {
 	clone := func(b []byte) []byte {
 		if b == nil {
 			return nil // a tombstone, or no key
@@ -58,17 +76,11 @@ func Copy(records []*kgo.Record) []*kgo.Record {
 		data = append(data, b...)
 		return slices.Clip(data[len(data)-len(b):])
 	}
-	copies, pointers := make([]kgo.Record, len(records)), make([]*kgo.Record, len(records))
-	for i, r := range records {
-		c := &copies[i]
-		*c = *r
-		c.Key = clone(r.Key)
-		c.Value = clone(r.Value)
-		c.Headers = slices.Clone(r.Headers)
-		for j, h := range c.Headers {
-			c.Headers[j] = kgo.RecordHeader{Key: strings.Clone(h.Key), Value: clone(h.Value)}
-		}
-		pointers[i] = c
+	r.Key = clone(r.Key)
+	r.Value = clone(r.Value)
+	r.Headers = slices.Clone(r.Headers)
+	for i, h := range r.Headers {
+		r.Headers[i].Value = clone(h.Value)
 	}
-	return pointers
+	return data
 }
