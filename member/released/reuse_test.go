@@ -56,3 +56,20 @@ func TestReusedBufferLeavesOutputIntact(t *testing.T) {
 		})
 	}
 }
+
+func TestReusedBufferOfAWrapperLeavesASinksRecordsIntact(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(100)
+		sink := member.Sink(member.SinkConfig{}, func(ctx context.Context, records []*kgo.Record) error {
+			w.wantEncoded(records)
+			return w.save(ctx, time.Millisecond, records...)
+		})
+		var buffer scratch
+		w.start(member.Config{MaxBatch: 1}, func(ctx context.Context, records []*kgo.Record) error {
+			r, encoded := records[0], buffer.encode(records[0])
+			r.Key, r.Value, r.Headers = encoded.Key, encoded.Value, encoded.Headers
+			return sink(ctx, records)
+		})
+		w.wantAllSavedAfter(5 * time.Second)
+	})
+}
