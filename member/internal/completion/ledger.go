@@ -33,9 +33,10 @@ func (r Range) Len() int { return int(r.To - r.From) }
 type entry[W Work] struct {
 	Batch
 	Range
-	end      int64 // the offset after the last record
-	chain    *Chain[W]
-	disposed []bool // by record; nil if none is
+	end       int64 // the offset after the last record
+	chain     *Chain[W]
+	disposed  []bool   // by record; nil if none is
+	checksums []uint32 // by record
 
 	next        *entry[W]
 	nextInChain *entry[W]
@@ -85,7 +86,7 @@ type Ledger[W Work] struct {
 
 // Add appends unhandled records.
 func (l *Ledger[W]) Add(b Batch, key Key) {
-	e := &entry[W]{Batch: b, chain: l.chainOf(key)}
+	e := &entry[W]{Batch: b, chain: l.chainOf(key), checksums: make([]uint32, len(b.Records))}
 	e.Range = Range{From: l.numbers.To, To: l.numbers.To + int64(len(b.Records))}
 	e.end = b.Records[len(b.Records)-1].Offset + 1
 	if l.oldest == nil {

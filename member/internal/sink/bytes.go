@@ -56,3 +56,30 @@ func isPartOf(part, whole []byte) bool {
 	last := func(b []byte) *byte { return &b[:cap(b)][cap(b)-1] }
 	return len(whole) > 0 && last(part) == last(whole)
 }
+
+// checksums returns those of the batch's records before a write. The member has them, unless there is a wrapper.
+func (b batch) checksums() callstate.Checksums {
+	sums := make(callstate.Checksums, 0, b.count())
+	for _, p := range b {
+		if call := p.of.call; call.Style == callstate.Sink {
+			from, _ := call.IndexOf(p.records[0].Offset)
+			sums = append(sums, call.Checksums[from:][:len(p.records)]...)
+		} else {
+			sums = sums.Append(p.records)
+		}
+	}
+	return sums
+}
+
+// rejectOverwritten stops the member if a failed write has changed records that the sink would write again, and
+// drops them.
+func (b batch) rejectOverwritten(before callstate.Checksums) {
+	for _, p := range b {
+		err := before.Verify(p.records)
+		if err != nil && !p.hasEnded() {
+			p.of.call.Tracker.Reject(err)
+			p.of.ack.Abandon(err)
+		}
+		before = before[len(p.records):]
+	}
+}
