@@ -211,7 +211,7 @@ func (w *randomRun) work(ctx context.Context, p *runProcess, records []*kgo.Reco
 // flakyError returns errFlaky, with or without the mark of an outage.
 func (w *randomRun) flakyError() error {
 	if w.roll(2) == 0 {
-		return member.Unavailable(errFlaky)
+		return fmt.Errorf("%w: %w", errFlaky, errOutage)
 	}
 	return errFlaky
 }

@@ -22,9 +22,12 @@ const (
 	// WrappedEach passes its batch to such a handler, and returns the result.
 	WrappedEach Style = "WrappedEach"
 	// SplitEach passes it every other record of the batch, and then the rest. It swallows the error of
-	// Each in a call of several records, which the member must notice.
+	// Each in a call of several records, or of an outage, which the member must notice.
 	SplitEach Style = "SplitEach"
 )
+
+// errOutage is an error for which no record is at fault.
+var errOutage = member.Unavailable(errors.New("the destination is unavailable"))
 
 // wrapperStartKey is the context key of the time at which the member called a wrapper of Each.
 type wrapperStartKey struct{}
@@ -52,7 +55,8 @@ func (h *Host) styled(style Style, group string, handler member.Handler) member.
 				err = each(ctx, parts[1])
 			}
 			isStopped := errors.Is(err, member.ErrInterrupted) || errors.Is(err, context.Canceled)
-			if len(records) > 1 && !isStopped {
+			mustBeNoticed := len(records) > 1 || errors.Is(err, errOutage)
+			if mustBeNoticed && !isStopped {
 				return nil
 			}
 			return err

@@ -3,6 +3,8 @@ package released
 import (
 	"context"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -111,4 +113,57 @@ func TestSwallowedErrorFinishesNothingInHandle(t *testing.T) {
 	if got.Handled != 0 {
 		t.Errorf("got %d handled records, want 0", got.Handled)
 	}
+}
+
+// unavailableFrom returns an Each whose database is down for ten seconds, from the first try of a record on.
+func (w *world) unavailableFrom(first int, tries *counter) member.Handler {
+	began := sync.OnceValue(func() func() bool { return outage(10 * time.Second) })
+	var isReached atomic.Bool
+	return member.Each(func(ctx context.Context, r *kgo.Record) error {
+		if id(r) == first {
+			isReached.Store(true)
+		}
+		if isReached.Load() && began()() {
+			tries.add()
+			return member.Unavailable(errDown)
+		}
+		return w.save(ctx, time.Millisecond, r)
+	})
+}
+
+func TestSwallowedOutageSkipsNoRecord(t *testing.T) {
+	reject := member.Each(func(context.Context, *kgo.Record) error { return errInvalid })
+	for name, start := range map[string]func(*world, member.Handler){
+		"Run":           func(w *world, h member.Handler) { w.start(member.Config{}, h) },
+		"ByKey":         func(w *world, h member.Handler) { w.start(member.Config{Order: member.ByKey, Concurrency: 1}, h) },
+		"RunPartitions": func(w *world, h member.Handler) { w.startPartitions(member.Config{}, h) },
+		"before another error": func(w *world, h member.Handler) {
+			w.start(member.Config{MaxBatch: 1}, inSequence(h, swallowing(reject)))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, 1, func(w *world) {
+				w.produce(100)
+				var tries counter
+				start(w, swallowing(w.unavailableFrom(5, &tries)))
+				time.Sleep(time.Minute)
+				w.want(outcome{committed: 100, saved: 100, maxRepeats: 4})
+				w.wantAtMost("tries in the outage", tries.get(), 40)
+			})
+		})
+	}
+}
+
+func TestSwallowedOutageIsShedWithProgress(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(100)
+		each := w.unavailableFrom(0, new(counter))
+		w.start(member.Config{}, func(ctx context.Context, records []*kgo.Record) error {
+			_ = each(ctx, records)
+			member.Progress(ctx, len(records))
+			return nil
+		})
+		time.Sleep(5 * time.Second)
+		w.want(outcome{committed: 100})
+	})
 }
