@@ -87,3 +87,24 @@ func TestProduceInOnFailureWorksUnderTransact(t *testing.T) {
 		w.want(outcome{committed: 3, forwarded: 3})
 	})
 }
+
+func TestProduceAfterProgressStopsTheMember(t *testing.T) {
+	for name, cfg := range map[string]member.Config{"one record": {}, "a batch": {BatchWait: time.Second}} {
+		t.Run(name, func(t *testing.T) {
+			run(t, 1, func(w *world) {
+				w.produce(100)
+				m := w.startWith(cfg, func(m *member.Member) member.Handler {
+					return func(ctx context.Context, records []*kgo.Record) error {
+						for i, r := range records {
+							member.Progress(ctx, i+1)
+							_ = m.Produce(ctx, output(r))
+						}
+						return nil
+					}
+				})
+				w.wantStopped(m, "call Produce before Progress")
+				w.wantAtMost("committed records", w.committed(), len(w.kafka.Records("out")))
+			})
+		})
+	}
+}

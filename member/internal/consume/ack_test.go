@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -205,17 +204,13 @@ func TestDeferOutsideAHandlerHasEnded(t *testing.T) {
 	}
 }
 
-func TestDeferAndProduceRejectRecordsThatAreMarkedAsHandled(t *testing.T) {
+func TestDeferRejectsRecordsThatAreMarkedAsHandled(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
-		w.run(member.Config{}, func(m *member.Member) member.Handler {
+		w.run(member.Config{}, func(*member.Member) member.Handler {
 			return func(ctx context.Context, records []*kgo.Record) error {
 				member.Progress(ctx, len(records))
 				if cause := context.Cause(member.Defer(ctx).Context()); cause != callstate.ErrNoRecords {
 					t.Errorf("got the cause %v from Defer, want ErrNoRecords", cause)
-				}
-				err := m.Produce(ctx, &kgo.Record{Topic: "out"})
-				if err == nil || !strings.Contains(err.Error(), "before Progress") {
-					t.Errorf("got %v from Produce, want an error that names Progress", err)
 				}
 				return nil
 			}
