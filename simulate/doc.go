@@ -75,7 +75,7 @@
 //	tuned          members differ in Style, BatchWait, MaxBatch, Concurrency, BufferBytes and StallTimeout
 //	DeadLetter     one record in 40 always fails and is dead-lettered, and one call in 20 fails
 //	RetryDelays    failed records pass through two retry topics first, unless the error is permanent
-//	policy         OnFailure is DeadLetterPermanent, and a partition that it stops is resumed
+//	policy         OnFailure is DeadLetterPermanent
 //	forward        handlers produce a result for each record, without waiting for it; some use child goroutines
 //	deferred       a third of the members use Defer, and a third a Sink, unless they use RunPartitions; Acks settle
 //	               in any order, fail, or are done twice or too late; one in 100 is forgotten until the faults stop;

@@ -320,9 +320,6 @@ func (w *randomRun) roll(n int) int {
 func (w *randomRun) event(p *runProcess, e member.Event) {
 	w.health.event(p, e)
 	p.controls.event(e)
-	if e.Kind == member.EventPartitionStopped && w.policy { // brokers rejected a dead-letter record
-		time.AfterFunc(w.session/5, func() { p.member.Resume(e.Topic, e.Partition) })
-	}
 	if panicked, ok := errors.AsType[*member.PanicError](e.Err); ok { // the member recovers from it
 		w.t.Errorf("%s: %v\n%s", p.host.Name, panicked, panicked.Stack)
 	}

@@ -59,7 +59,7 @@ func drawWorkload(seed uint64) workload {
 	l.balances = l.kind == "Run" && oneIn(3)
 	l.scrambles = oneIn(2)
 	l.orderKey = l.byKey && oneIn(2)
-	l.policy = l.deadLetters && !l.pauses && oneIn(2) // resuming a stopped partition would end its pause
+	l.policy = l.deadLetters && oneIn(2)
 	l.observes = l.balances && oneIn(2)
 	l.defers = l.kind == "Run" && !l.stored && seed%5 != 4 // most of the default seeds
 	if l.kind != "Elect" {

@@ -15,7 +15,8 @@ func TestDeadLetterPermanent(t *testing.T) {
 		want member.Decision
 	}{
 		{bad, member.DeadLetter},
-		{errors.Join(bad, member.ErrDeadLetter), member.StopPartition},
+		{errors.Join(bad, member.ErrDeadLetter), member.DeadLetter},
+		{member.ErrDeadLetter, member.DeadLetter},
 		{errors.New("the database is down"), member.Retry},
 		{&member.PanicError{In: "the handler"}, member.Retry},
 		{member.ErrRetryTopic, member.Retry},

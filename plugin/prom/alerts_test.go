@@ -272,6 +272,12 @@ func TestAlertsFireForStuckMembersOnly(t *testing.T) {
 			s.failAndDecide(member.Retry)
 			s.cfg.StallTimeout = 5 * time.Minute
 		}, []string{blocked(member.BlockedByFailure)}},
+		{"dead letter is rejected", func(s *scene) {
+			s.CreateTopic("dead", 1)
+			s.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: "dead", Err: kerr.InvalidRecord, Count: -1})
+			s.cfg.DeadLetterTopic = "dead"
+			s.handle = func(context.Context, *kgo.Record) error { return member.Permanent(errors.New("invalid")) }
+		}, []string{blocked(member.BlockedByWrite)}},
 		{"handler hangs", func(s *scene) {
 			s.handle = func(ctx context.Context, _ *kgo.Record) error { <-ctx.Done(); return ctx.Err() }
 		}, []string{blocked(member.BlockedByStall)}},

@@ -60,8 +60,7 @@ func TestAdviceCuresAMissingDeadLetterTopic(t *testing.T) {
 		time.Sleep(3 * time.Minute)
 		wantAdvice(t, m.Health().Err, member.ErrDeadLetter, "create it")
 		w.CreateTopic("missing", 1)
-		wantAdvice(t, m.Health().Err, member.ErrDeadLetter, "Member.Resume")
-		m.Resume("in", 0)
+		time.Sleep(15 * time.Second) // the longest backoff
 		w.want(1)
 	})
 }
