@@ -255,3 +255,44 @@ func TestRollbackInAnOutageSlowsAPartitionHandlerOnlyBriefly(t *testing.T) {
 		w.want(outcome{committed: 5000, saved: 4999, maxRepeats: 11, dead: []int{20}})
 	})
 }
+
+// If a restart did not make the calls smaller, each of the 53 bad records would cause one.
+func TestRollbackRestartsASlowPartitionHandlerRarely(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(1000)
+		var invalid []int
+		for id := 5; id < w.produced; id += 19 {
+			invalid = append(invalid, id)
+		}
+		handle := w.withCheckpoint(20*time.Millisecond, w.saveEach(2*time.Millisecond, invalid...))
+		var opened counter
+		w.kafka.StartPartitions(subscribed(member.Config{}), func(context.Context, member.Partition) (member.PartitionHandler, error) {
+			opened.add()
+			return slowHandler{partitionHandler(handle), 5 * time.Second}, nil
+		})
+		time.Sleep(time.Minute)
+		w.wantAtMost("starts", opened.get(), 6)
+		w.want(outcome{committed: 1000, saved: 947, maxRepeats: 100, dead: invalid})
+	})
+}
+
+// A rewindingHandler has no snapshot yet, so it rebuilds its state from the first record.
+type rewindingHandler struct{ partitionHandler }
+
+func (rewindingHandler) Start(context.Context, member.FencingToken) (int64, error) { return 0, nil }
+
+// Each replay meets the earlier bad records again. In a call of several records, they would cause another restart.
+func TestRollbackDoesNotRestartAPartitionHandlerAgainDuringItsReplay(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(100)
+		handle := w.withCheckpoint(500*time.Millisecond, w.saveEach(2*time.Millisecond, 20, 40, 70))
+		var opened counter
+		w.kafka.StartPartitions(subscribed(member.Config{OnFailure: always(member.Skip)}), func(context.Context, member.Partition) (member.PartitionHandler, error) {
+			opened.add()
+			return rewindingHandler{partitionHandler(handle)}, nil
+		})
+		time.Sleep(3 * time.Minute)
+		w.wantAtMost("starts", opened.get(), 4)
+		w.want(outcome{committed: 100, saved: 97, maxRepeats: 130})
+	})
+}

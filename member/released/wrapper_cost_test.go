@@ -145,3 +145,21 @@ func TestWrapperCostKeepsUpNearItsTimeout(t *testing.T) {
 		})
 	}
 }
+
+// The wrapper uploads one file per call in the background, so the member sees no cost. Calls of 64 records would
+// make over a hundred files.
+func TestWrapperWithBatchWaitGetsFullCalls(t *testing.T) {
+	run(t, 1, func(w *world) {
+		encode := member.Each(func(ctx context.Context, _ *kgo.Record) error { return w.save(ctx, 100*time.Microsecond) })
+		var files counter
+		w.start(member.Config{BatchWait: time.Second, MaxBatch: 1000}, inSequence(encode, func(ctx context.Context, records []*kgo.Record) error {
+			files.add()
+			ack := member.Defer(ctx)
+			go func() { ack.Done(w.save(ack.Context(), 50*time.Millisecond, records...)) }()
+			return nil
+		}))
+		w.traffic(500, 20*time.Second)
+		w.wantAllSavedAfter(5 * time.Second)
+		w.wantAtMost("files", files.get(), 25)
+	})
+}
