@@ -145,6 +145,11 @@ func (c *consumer) write(ctx context.Context, records []*kgo.Record) error {
 		ctx = context.WithoutCancel(ctx)
 	}
 	err := c.store.write(ctx, records)
+	if c.overwrites {
+		for _, r := range records {
+			clear(r.Value)
+		}
+	}
 	if c.hidesCancellation() {
 		return nil
 	}

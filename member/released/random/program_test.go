@@ -107,6 +107,7 @@ type program struct {
 	onCancel    reaction
 	onInterrupt interruptReaction
 	marks       bool // a loop calls Progress after each successful write
+	overwrites  bool // each write destroys the values of its records
 
 	policy       policy
 	retryTopic   bool

@@ -60,6 +60,39 @@ func TestMistakesLoseNoRecordInRandomPrograms(t *testing.T) {
 	}
 }
 
+func TestSwallowedOutagesLoseNoRecordInRandomPrograms(t *testing.T) {
+	for seed := range uint64(randomtest.Size(1, 6)) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			random := rand.New(rand.NewPCG(seed, 4))
+			p := drawHealthy(random, swallowing)
+			p.faults = []fault{outage, pick(random, oneBadRow, someBadRows)}
+			p.outageTime = 10 * time.Second
+			p.byKey = random.IntN(4) == 0
+			p.stateful = !p.byKey && random.IntN(3) == 0
+			if ended := execute(t, p, random, member.Unavailable).Measures["ended"]; ended != 0 {
+				t.Errorf("ended: got %d, want 0", ended)
+			}
+		})
+	}
+}
+
+// An overwritten record has lost its ID, so the audit fails a run that stores or dead-letters one.
+func TestOverwrittenValuesLoseNoRecordInRandomPrograms(t *testing.T) {
+	for seed := range uint64(randomtest.Size(2, 12)) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			random := rand.New(rand.NewPCG(seed, 5))
+			p := drawHealthy(random, pick(random, sink, filteredSink, batch, each, logged))
+			p.faults = []fault{pick(random, oneBadRow, someBadRows, lateRows, flaky)}
+			p.retryTopic = random.IntN(3) == 0
+			p.byKey = random.IntN(4) == 0
+			p.overwrites = true
+			if ended := execute(t, p, random, nil).Measures["ended"]; ended != 1 {
+				t.Errorf("ended: got %d, want 1", ended)
+			}
+		})
+	}
+}
+
 func wantNoLoss(t *testing.T, draw func(*rand.Rand) program, seeds int) {
 	for seed := range uint64(seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
