@@ -3,7 +3,9 @@ package membertest
 import (
 	"context"
 	"log/slog"
+	"net"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -26,6 +28,30 @@ func (m *Member) Crash() {
 		}
 	}
 	_ = m.Stop()
+}
+
+// dial connects the member to the cluster.
+func (m *Member) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := m.kafka.cluster.Dial(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	return openAfterCrash{conn, &m.crashed}, nil
+}
+
+// An openAfterCrash is a connection whose broker does not notice a crash. kfake starts a member's session timer only
+// if it can send the JoinGroup or SyncGroup response, so it would never evict a member that crashed in a rebalance.
+type openAfterCrash struct {
+	net.Conn
+	crashed *atomic.Bool
+}
+
+// Close implements net.Conn. After a crash it only ends the calls in progress, and the cluster closes the connection.
+func (c openAfterCrash) Close() error {
+	if c.crashed.Load() {
+		return c.SetDeadline(time.Now())
+	}
+	return c.Conn.Close()
 }
 
 // logUntilCrash hides the warnings that Crash itself causes, which would look like faults of the test.

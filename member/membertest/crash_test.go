@@ -3,6 +3,7 @@ package membertest_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"strings"
 	"sync/atomic"
@@ -131,4 +132,43 @@ func TestCrashLogsNothing(t *testing.T) {
 			t.Errorf("got the log %q before the crash and %q after it, want the member to log only before", before, after)
 		}
 	})
+}
+
+// kfake picks at random whether a closed connection gets its response, so each case has several crashes.
+func TestCrashDuringARebalanceEndsTheSession(t *testing.T) {
+	for _, static := range []bool{false, true} {
+		membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+			kafka.CreateTopic("t", 4)
+			started := 0
+			start := func() *membertest.Member {
+				cfg := member.Config{Group: "g", Topics: []string{"t"}, Logger: slog.New(slog.DiscardHandler)}
+				cfg.Client = []kgo.Opt{kgo.SessionTimeout(10 * time.Second), kgo.HeartbeatInterval(time.Second)}
+				started++
+				if static {
+					cfg.Client = append(cfg.Client, kgo.InstanceID(fmt.Sprint("instance-", started)))
+				}
+				return kafka.Start(cfg, func(context.Context, []*kgo.Record) error { return nil })
+			}
+			first, survivor := start(), start()
+			time.Sleep(5 * time.Second)
+			first.Crash()
+			var joining []*membertest.Member // they wait for the first member's session
+			for range 8 {
+				joining = append(joining, start())
+			}
+			time.Sleep(2 * time.Second)
+			if got := kafka.Fake().GroupInfo("g"); got.State != "PreparingRebalance" || len(got.Members) != 10 {
+				t.Fatalf("static %t: got %d members in the state %s, want 10 in a rebalance", static, len(got.Members), got.State)
+			}
+			for _, m := range joining {
+				m.Crash()
+			}
+
+			time.Sleep(30 * time.Second)
+			members := len(kafka.Fake().GroupInfo("g").Members)
+			if owned := len(survivor.Partitions()); members != 1 || owned != 4 {
+				t.Errorf("static %t: got %d members, and %d partitions for the survivor; want 1 and 4", static, members, owned)
+			}
+		})
+	}
 }
