@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -20,6 +21,8 @@ import (
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/connection"
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
+	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/inspect/live"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member"
 )
@@ -328,6 +331,41 @@ func TestPlanUsesMemberTraits(t *testing.T) {
 		}
 		if m := byInstance["old"]; !m.Draining || m.Rack != "rack-old" {
 			t.Errorf("got %+v, want a draining member in rack-old", m)
+		}
+	})
+}
+
+func TestPlanAndDescribePrintNoJoinData(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newCluster(t)
+		secret := []byte("token=secret")
+		m, err := member.New(member.Config{
+			Group: "private", Topics: []string{"orders"}, Client: fake.Client(), JoinData: func() []byte { return secret },
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, stop := context.WithCancel(t.Context())
+		done := make(chan error)
+		go func() { done <- m.RunUntil(ctx, func(context.Context, []*kgo.Record) error { return nil }) }()
+		defer func() { <-done }()
+		defer stop()
+		if _, err := fake.WaitGroupStable(t.Context(), "private", 1); err != nil {
+			t.Fatal(err)
+		}
+		read, err := live.Read(t.Context(), inspect.New(m.Client()), "private", live.Options{})
+		if err != nil || !bytes.Equal(read.Data.Problem.Members[0].Data, secret) {
+			t.Fatalf("live.Read returned %+v and %v, want the member's JoinData", read.Data, err)
+		}
+		for _, command := range []string{"plan", "plan --add-members 1", "group describe"} {
+			for _, format := range []string{"table", "json"} {
+				got := fake.run(t, strings.Fields("-o "+format+" "+command+" private")...)
+				got.mustSucceed()
+				output := got.stdout + got.stderr
+				if strings.Contains(output, string(secret)) || strings.Contains(output, base64.StdEncoding.EncodeToString(secret)) {
+					t.Errorf("%s -o %s printed the JoinData, want it omitted:\n%s", command, format, output)
+				}
+			}
 		}
 	})
 }

@@ -16,6 +16,9 @@ import (
 // change applies --remove and --add-members to a copy of the group.
 func (r *planner) change(g *live.Group, flags planFlags) (changed assign.Group, ok bool) {
 	changed = assign.Group{Members: slices.Clone(g.Problem.Members), Topics: g.Problem.Topics}
+	for i := range changed.Members {
+		changed.Members[i].Data = nil // may be secret, and no built-in assignor reads it
+	}
 	topics := subscribed(changed)
 	for _, who := range flags.remove {
 		index, several := findMember(changed.Members, who)
