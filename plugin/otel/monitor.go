@@ -117,9 +117,6 @@ func recordAttrs(r *kgo.Record) (attrs []attribute.KeyValue) {
 	if partition >= 0 {
 		attrs = append(attrs, partitionAttr(partition), semconv.MessagingKafkaOffset(int(offset)))
 	}
-	if r.Key != nil && utf8.Valid(r.Key) {
-		attrs = append(attrs, semconv.MessagingKafkaMessageKey(string(r.Key)))
-	}
 	if r.Value == nil {
 		attrs = append(attrs, semconv.MessagingKafkaMessageTombstone(true))
 	}

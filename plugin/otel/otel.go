@@ -32,6 +32,9 @@
 // Client spans come from franz-go's kotel: "TOPIC receive" covers the time from
 // fetch to poll, and "TOPIC publish" covers a produced record.
 //
+// No span has a record's key or value. To search traces by key, set an
+// attribute on the span in the handler's ctx.
+//
 // # Metrics
 //
 //	messaging.client.consumed.messages  counter    records passed to the handler; attempts within one
@@ -52,6 +55,7 @@ package otel
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -72,7 +76,10 @@ import (
 // If Config.Client already has kotel hooks, use Monitor and OnEvent instead.
 func Instrument(config *member.Config, options ...Option) {
 	s := newSettings(options)
-	tracer := kotel.NewTracer(kotel.TracerProvider(s.traces), kotel.TracerPropagator(s.propagator), kotel.ConsumerGroup(config.Group))
+	tracer := kotel.NewTracer(
+		kotel.TracerProvider(s.traces), kotel.TracerPropagator(s.propagator), kotel.ConsumerGroup(config.Group),
+		kotel.KeyFormatter(omitKey),
+	)
 	meter := kotel.NewMeter(kotel.MeterProvider(s.metrics))
 	hooks := kotel.NewKotel(kotel.WithTracer(tracer), kotel.WithMeter(meter)).Hooks()
 	// Clip, because other configs may share these slices.
@@ -87,6 +94,9 @@ func Instrument(config *member.Config, options ...Option) {
 		}
 	}
 }
+
+// omitKey keeps record keys, which often identify a person, out of kotel's spans. kotel omits a key that it cannot format.
+func omitKey(*kgo.Record) (string, error) { return "", errors.ErrUnsupported }
 
 // An Option overrides a provider or the propagator. The defaults are
 // OpenTelemetry's globals: GetTracerProvider, GetMeterProvider and

@@ -186,7 +186,6 @@ func TestTheHandlersSpanContinuesTheProducersTrace(t *testing.T) {
 			attribute.String("messaging.destination.name", "orders"),
 			attribute.String("messaging.destination.partition.id", "0"),
 			attribute.Int("messaging.kafka.offset", 0),
-			attribute.String("messaging.kafka.message.key", "customer"),
 		); !got.Equals(&want) {
 			t.Errorf("the attributes are %v, want %v", got.ToSlice(), want.ToSlice())
 		}

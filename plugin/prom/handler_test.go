@@ -3,6 +3,8 @@ package prom_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -52,6 +54,36 @@ func TestHandlersAreMeasured(t *testing.T) {
 			`groupkit_handler_duration_seconds_bucket{group="g",outcome="handled",topic="orders",le="0.01"} 0`,
 			`groupkit_handler_duration_seconds_bucket{group="g",outcome="handled",topic="orders",le="0.025"} 3`,
 		)
+	})
+}
+
+func TestMetricsHaveNoRecordContents(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("orders", 1)
+		kafka.CreateTopic("dead", 1)
+		const marker = "s3cr3t"
+		for range 2 {
+			text := []byte(marker)
+			kafka.ProduceRecords(&kgo.Record{Topic: "orders", Key: text, Value: text, Headers: []kgo.RecordHeader{{Key: marker, Value: text}}})
+		}
+		metrics, registry := prom.New("g"), prometheus.NewPedanticRegistry()
+		registry.MustRegister(metrics)
+		m := kafka.Start(member.Config{
+			Group: "g", Topics: []string{"orders"}, Monitors: []member.Monitor{metrics.Monitor}, OnEvent: metrics.Observe,
+			Order: member.ByKey, Attempts: 2, DeadLetterTopic: "dead",
+			OnFailure: func(context.Context, member.Failure) member.Decision { return member.DeadLetter },
+		}, member.Each(func(_ context.Context, r *kgo.Record) error {
+			if r.Offset == 0 {
+				return fmt.Errorf("cannot parse %s", r.Value)
+			}
+			return nil
+		}))
+		metrics.Watch(m.Member)
+		m.WaitCommitted()
+		families, err := registry.Gather()
+		if text := fmt.Sprint(families); err != nil || !strings.Contains(text, "dead-lettered") || strings.Contains(text, marker) {
+			t.Errorf("got %s and the error %v, want a dead-lettered record, and no %q", text, err, marker)
+		}
 	})
 }
 
