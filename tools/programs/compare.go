@@ -26,7 +26,6 @@ func (c comparison) check(ctx context.Context, firstSeed, seeds int) error {
 		programs[i] = &program{seed: firstSeed + i}
 	}
 	for due := programs; len(due) > 0; due = undecided(programs) {
-		fmt.Fprintf(c.out, "running %d programs\n", len(due))
 		if err := c.run(ctx, due); err != nil {
 			return err
 		}

@@ -67,7 +67,7 @@ func TestComparisonJudgesTotals(t *testing.T) {
 		"faster, but skips records":   {except(measurements{wait: 1, skipped: 1}, always), errWorse},
 		"one stops":                   {except(stopped, seedsBelow(1)), errWorse},
 		"one stops by chance":         {except(stopped, func(seed, repeat int) bool { return seed == 0 && repeat < 3 }), nil},
-		"some stop in half of runs":   {except(stopped, func(seed, repeat int) bool { return seed < 4 && (seed+repeat)%2 == 0 }), errWorse},
+		"one stops in half of runs":   {except(stopped, func(seed, repeat int) bool { return seed == 0 && repeat%2 == 0 }), errWorse},
 		"all stop in a fifth of runs": {except(stopped, func(seed, repeat int) bool { return (seed+repeat)%5 == 0 }), errWorse},
 		"one loses a record":          {except(nil, seedsBelow(1)), errLost},
 	} {
@@ -77,16 +77,18 @@ func TestComparisonJudgesTotals(t *testing.T) {
 	}
 }
 
+// The outcome is a toss-up with both versions, and the checkout is unlucky in most runs.
 func TestComparisonExcusesWhatTheReleaseVariesBy(t *testing.T) {
-	subject := except(measurements{wait: 1000}, seedsBelow(1))
-	release := except(measurements{wait: 1000}, func(seed, repeat int) bool { return seed == 0 && repeat%2 == 1 })
+	stopped := measurements{wait: 100, ended: 1}
+	subject := except(stopped, func(seed, repeat int) bool { return seed == 0 && repeat%3 < 2 })
+	release := except(stopped, func(seed, repeat int) bool { return seed == 0 && repeat%3 == 2 })
 	if output, err := compareScripts(t, subject, release); err != nil {
 		t.Errorf("got %v, want nil, after\n%s", err, output)
 	}
 }
 
 func TestComparisonRepeatsOnlyProgramsThatDecideATotal(t *testing.T) {
-	for slowWait, want := range map[int]int32{300: scriptedSeeds, 1000: scriptedSeeds + maxRuns - 1} {
+	for slowWait, want := range map[int]int32{300: scriptedSeeds, 1000: scriptedSeeds + runsToFail - 1} {
 		var runs atomic.Int32
 		subject := except(measurements{wait: slowWait}, func(seed, _ int) bool {
 			runs.Add(1)

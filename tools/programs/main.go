@@ -16,10 +16,12 @@
 //
 // A total may grow by 5%, or 25% for one style, plus a slack for each measure. The slacks are such that a measure's
 // totals are within these limits in 19 of 20 comparisons of the release with itself, with one run of each program.
+// Only ended and run-errors have no slack, because each one is a member that has stopped.
 //
-// If a total exceeds its limit, the programs that differ run up to 16 times with each version, and their means count.
-// The total fails if it still exceeds the limit, and its growth is over five standard errors. So a program whose outcome
-// is a matter of luck fails nothing, whereas harm that several programs suffer in half of their runs does.
+// If a total exceeds its limit, the programs that differ run up to 48 times with each version, and their means count.
+// The total fails if it still exceeds the limit, and its growth is over five standard errors. So an outcome that is a
+// matter of luck with both versions fails nothing, whereas new harm in half of the runs does. The first runs must show
+// that harm, so use more seeds if it may affect only a few programs.
 //
 // There is no list of exceptions. If a change has an accepted price, give its figures in the changelog. If that price
 // exceeds a limit, the change needs a new baseline; see RELEASING.md.

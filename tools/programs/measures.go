@@ -27,4 +27,4 @@ const (
 	styleShare   = 0.25
 )
 
-var slack = measurements{wait: 50, calls: 500, writes: 1600, duplicates: 700, deadLettered: 10, skipped: 5, moved: 120, unready: 170}
+var slack = measurements{wait: 50, calls: 500, writes: 1600, duplicates: 750, deadLettered: 10, skipped: 10, moved: 120, unready: 230}

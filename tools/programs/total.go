@@ -9,7 +9,8 @@ import (
 // Runs are not deterministic, and a few programs vary widely. So the programs that decide a total above its limit are
 // repeated, and its growth must also stand out from their variation.
 const (
-	maxRuns        = 16
+	runsToFail     = 16
+	runsToExcuse   = 48 // enough for harm to stand out that one program suffers in half of its runs
 	standardErrors = 5
 	// decisiveShare is the part of a total's limit by which a program must differ to be repeated.
 	decisiveShare = 0.02
@@ -86,9 +87,13 @@ func undecided(programs []*program) []*program {
 		if t.growth() <= limit {
 			continue
 		}
+		runs := runsToExcuse
+		if t.isWorse() {
+			runs = runsToFail
+		}
 		for _, p := range t.programs {
 			isDecisive := math.Abs(p.growth(t.measure)) > decisiveShare*limit
-			if isDecisive && len(p.subject.runs) < maxRuns && !slices.Contains(repeated, p) {
+			if isDecisive && len(p.subject.runs) < runs && !slices.Contains(repeated, p) {
 				repeated = append(repeated, p)
 			}
 		}
