@@ -1,6 +1,7 @@
 package released
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -134,5 +135,29 @@ func TestOverwritingACloneLeavesTheDeadLetterIntact(t *testing.T) {
 		}))
 		time.Sleep(15 * time.Second)
 		w.want(outcome{committed: 3, dead: []int{0, 1, 2}})
+	})
+}
+
+func TestOverwrittenRecordStopsNoMemberThatLeavesItToTheNextOwner(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.produce(20)
+		decode := member.Each(func(_ context.Context, r *kgo.Record) error {
+			clear(r.Value)
+			return nil
+		})
+		m := w.start(member.Config{}, func(ctx context.Context, records []*kgo.Record) error {
+			err := decode(ctx, records)
+			if len(records) == 1 { // the first call
+				return err
+			}
+			time.Sleep(10 * time.Second) // a transaction, whose commit fails during the revocation
+			return cmp.Or(err, errDown)
+		})
+		time.Sleep(2 * time.Second)
+		w.start(member.Config{}, func(ctx context.Context, records []*kgo.Record) error { return w.save(ctx, 0, records...) })
+		w.wantError(m.SetTraits(member.Traits{Draining: true}), nil)
+		time.Sleep(time.Minute)
+		w.want(outcome{committed: 20, saved: 19})
+		w.wantError(m.Stop(), nil)
 	})
 }
