@@ -59,9 +59,13 @@ func TestAdviceCuresAMissingDeadLetterTopic(t *testing.T) {
 		m := w.Start(cfg, func(context.Context, []*kgo.Record) error { return member.Permanent(errDown) })
 		time.Sleep(3 * time.Minute)
 		wantAdvice(t, m.Health().Err, member.ErrDeadLetter, "create it")
+		time.Sleep(5 * time.Second) // past a periodic check of the topic
 		w.CreateTopic("missing", 1)
 		time.Sleep(15 * time.Second) // the longest backoff
 		w.want(1)
+		if err := m.Health().Err; err != nil {
+			t.Errorf("got %v, want no error once the record is written", err)
+		}
 	})
 }
 

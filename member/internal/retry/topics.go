@@ -250,7 +250,11 @@ func (w *Writer) watchDeadLetterTopic(ctx context.Context) {
 		if request.IsDenied(err) {
 			pause = denials.Add()
 		}
-		if !xtime.Sleep(ctx, pause) {
+		select {
+		case <-time.After(pause):
+		case <-w.written:
+			return
+		case <-ctx.Done():
 			return
 		}
 	}
