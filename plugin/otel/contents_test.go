@@ -95,7 +95,7 @@ func (l *lab) outputs(config member.Config, style string) map[string]string {
 	var logs, reports transcript
 	config.Attempts, config.StallTimeout = 2, 10*time.Second
 	config.Logger = slog.New(slog.NewTextHandler(&logs, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	config.OnEvent = func(e member.Event) { fmt.Fprintf(&reports, "%+v\n", e) }
+	config.OnEvent = func(e member.Event) { fmt.Fprintf(&reports, "%v %#v %v\n", e, e, e.Err) }
 
 	var m *membertest.Member
 	started := make(chan struct{})
