@@ -24,7 +24,7 @@
 // that harm, so use more seeds if it may affect only a few programs.
 //
 // There is no list of exceptions. If a change has an accepted price, give its figures in the changelog. If that price
-// exceeds a limit, the change needs a new baseline; see RELEASING.md.
+// exceeds a limit, make that change's commit the baseline in scripts/latest-release.sh.
 //
 // If the default seeds miss a regression, add a test with absolute bounds to member/released.
 package main

@@ -52,8 +52,7 @@ func (p *partition) forCatchUp(latestID [16]byte) caughtup.Owned {
 		Stopped:       p.gate.stopped,
 	}
 	// Start may select any offset, even after a gap. Before the first run, it is not known whether there is a Start.
-	awaitsStart := p.awaitsStartLocked()
-	if awaitsStart {
+	if p.awaitsStartLocked() {
 		return owned
 	}
 	owned.Stopped = p.gate.err()
