@@ -20,22 +20,33 @@ func (pt part) size() int32 { return int32(len(pt.units)) }
 // parts returns a part for each kind that has units.
 func (p *problem) parts() []part {
 	parts := make([]part, 0, len(p.kinds))
-	var numbers []int32 // 0, 1, 2 and so on, up to the size of the largest lane so far
+	var numbers []int32 // up to the size of the largest lane so far
 	for i, l := range p.lanes {
-		numbers = slices.Grow(numbers, max(0, int(l.size)-len(numbers)))
-		for u := int32(len(numbers)); u < l.size; u++ {
-			numbers = append(numbers, u)
+		if len(numbers) < int(l.size) {
+			numbers = upTo(l.size)
 		}
-		all := numbers[:l.size]
-		if l.kinds == nil {
-			parts = append(parts, part{lane: int32(i), kind: l.baseKind, units: all})
-			continue
-		}
-		for k, units := range groupUnits(all, l.kinds) {
+		for k, units := range l.byKind(numbers[:l.size]) {
 			parts = append(parts, part{lane: int32(i), kind: k, units: units})
 		}
 	}
 	return parts
+}
+
+// upTo returns the numbers from 0 to n-1.
+func upTo(n int32) []int32 {
+	numbers := make([]int32, n)
+	for i := range n {
+		numbers[i] = i
+	}
+	return numbers
+}
+
+// byKind yields each kind with those of the units that belong to it, by ascending kind.
+func (l *lane) byKind(units []int32) iter.Seq2[int32, []int32] {
+	if l.kinds != nil {
+		return groupUnits(units, l.kinds)
+	}
+	return func(yield func(int32, []int32) bool) { yield(l.baseKind, units) }
 }
 
 // groupUnits yields each key with its units, by ascending key. keys is indexed by unit.

@@ -94,11 +94,7 @@ func (ix *index) subscribersByName() map[string][]int32 {
 
 // subscribes reports whether the member subscribes to the topic.
 func (ix *index) subscribes(member, topic int) bool {
-	list := ix.subscribers[topic]
-	if member < len(list) && list[member] == int32(member) {
-		return true // always the case if all members subscribe
-	}
-	_, found := slices.BinarySearch(list, int32(member))
+	_, found := position(ix.subscribers[topic], int32(member))
 	return found
 }
 
