@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/groupkit/groupkit/inspect/predict"
 )
@@ -43,7 +44,7 @@ type Action struct {
 
 const (
 	maxGroups     = 3
-	maxNameLength = 100 // in bytes
+	maxNameLength = 100 // in characters
 )
 
 // ErrAction is wrapped by the error of [Engine.Do] for an invalid action.
@@ -183,8 +184,8 @@ func (e *Engine) changeMember(a Action) error {
 	return nil
 }
 
-func (e *Engine) addMember(g *consumerGroup) error {
-	e.mu.Lock()
+// unusedNameLocked returns the name of the next member.
+func (e *Engine) unusedNameLocked() (string, error) {
 	used := map[string]bool{}
 	for _, group := range e.groups {
 		for _, p := range group.members {
@@ -193,18 +194,27 @@ func (e *Engine) addMember(g *consumerGroup) error {
 	}
 	i := slices.IndexFunc(names, func(name string) bool { return !used[name] })
 	if i < 0 {
-		e.mu.Unlock()
-		return invalidAction("the demo has at most %d members", len(names))
+		return "", invalidAction("the demo has at most %d members", len(names))
 	}
-	e.emitLocked(AboutAction, fmt.Sprintf("%s starts as a member of %s.", names[i], g.name))
+	return names[i], nil
+}
+
+func (e *Engine) addMember(g *consumerGroup) error {
+	e.mu.Lock()
+	name, err := e.unusedNameLocked()
+	if err != nil {
+		e.mu.Unlock()
+		return err
+	}
+	e.emitLocked(AboutAction, fmt.Sprintf("%s starts as a member of %s.", name, g.name))
 	e.mu.Unlock()
-	return e.join(g, names[i])
+	return e.join(g, name)
 }
 
 func (e *Engine) checkNameLocked(name string) error {
 	switch {
-	case name == "" || len(name) > maxNameLength:
-		return invalidAction("a group name must have 1 to %d bytes", maxNameLength)
+	case name == "" || utf8.RuneCountInString(name) > maxNameLength:
+		return invalidAction("a group name must have 1 to %d characters", maxNameLength)
 	case name != strings.TrimSpace(name):
 		return invalidAction("a group name cannot start or end with a space")
 	case e.groupLocked(name) != nil:
@@ -218,6 +228,9 @@ func (e *Engine) addGroup(name string) error {
 	err := e.checkNameLocked(name)
 	if err == nil && len(e.groups) == maxGroups {
 		err = invalidAction("the demo has at most %d groups", maxGroups)
+	}
+	if err == nil {
+		_, err = e.unusedNameLocked()
 	}
 	if err != nil {
 		e.mu.Unlock()
@@ -272,7 +285,8 @@ func (e *Engine) restart(g *consumerGroup, a Action) error {
 		g.assignor = a.To
 		e.emitLocked(AboutAction, fmt.Sprintf("The members of %s restart with the %s assignor.", g.name, a.To))
 	}
-	g.generation, g.leader = 0, "" // the group is empty
+	g.generation = 0 // the group is empty
+	g.leader, g.elected = "", nil
 	for _, p := range g.members {
 		p.membership = membership{}
 	}

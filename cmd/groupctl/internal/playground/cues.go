@@ -23,9 +23,13 @@ const (
 
 var (
 	noController = cue{kind: cueStuck, say: "This step cannot continue, because no election is possible without a majority of the voters."}
-	noRoom       = cue{kind: cueStuck, say: "The demo has no room for another member or group. Restarting removes those that were added."}
 	overdue      = cue{kind: cueStuck, say: "The last action has not had its expected effect."}
 )
+
+func noRoom(limit int, noun string) cue {
+	say := fmt.Sprintf("The demo has no room for more: it runs at most %s. Restarting removes those that were added.", count(limit, noun))
+	return cue{kind: cueStuck, say: say}
+}
 
 func offer(action Action, say string) cue {
 	return cue{kind: cueActs, say: say, action: action}

@@ -288,3 +288,11 @@ func TestInvalidActions(t *testing.T) {
 		}
 	})
 }
+
+func TestLeadOfADisconnectedMemberStopsForItsHeartbeats(t *testing.T) {
+	play(t, func(t *testing.T, e *Engine) {
+		do(t, e, Action{Do: Cut, Member: "ann"})
+		time.Sleep(e.session)
+		wantEvent(t, e, "Lead stops on ann, because no coordinator acknowledged its heartbeats in time.")
+	})
+}

@@ -58,6 +58,7 @@ type consumerGroup struct {
 	members    []*participant
 	generation int32
 	leader     string
+	elected    *participant      // the leader's process, which a restart under its name does not replace
 	read       [partitions]int64 // the next offset of each partition
 	created    int64             // the version at which it was added
 	failedOver int64             // the version at which the leader replaced a failed one, or 0
@@ -111,6 +112,7 @@ func (e *Engine) join(g *consumerGroup, name string) error {
 		},
 		Client: append(e.client(p.host.Dial, name),
 			kgo.SessionTimeout(e.session), kgo.HeartbeatInterval(e.session/20), kgo.RebalanceTimeout(2*e.session),
+			kgo.RequestRetries(100), // with the short backoff, kgo would drop its membership before the session ends
 			kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())),
 	})
 	if err != nil {
@@ -276,13 +278,15 @@ func (e *Engine) setLeaderLocked(g *consumerGroup, leader string) {
 		text = fmt.Sprintf("%s replaces %s as the leader of %s, because the coordinator picks one of the remaining members.", leader, g.leader, g.name)
 	}
 	g.failedOver = 0
-	for _, p := range g.members {
-		failed := p.condition == Killed || p.condition == CutOff
-		if p.name == g.leader && failed {
-			g.failedOver = e.version
-		}
+	if former := g.elected; former != nil && (former.condition == Killed || former.condition == CutOff) {
+		g.failedOver = e.version
 	}
 	g.leader = leader
+	for _, p := range g.members {
+		if p.name == leader {
+			g.elected = p
+		}
+	}
 	e.emitLocked(AboutGroup, text)
 }
 
@@ -302,7 +306,7 @@ func (e *Engine) onGeneration(generation emulator.Generation) {
 	}
 	switch {
 	case len(generation.Clients) == 0:
-		g.leader = ""
+		g.leader, g.elected = "", nil
 		e.emitLocked(AboutGroup, g.name+" is empty, so it has no leader and no partition is assigned.")
 	case generation.NewLeader:
 		e.setLeaderLocked(g, generation.Clients[0])

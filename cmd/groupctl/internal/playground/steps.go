@@ -137,7 +137,7 @@ func idleStep(s scene) cue {
 	idle := g.idle()
 	switch {
 	case len(idle) == 0 && s.members() == len(names):
-		return noRoom
+		return noRoom(len(names), "member")
 	case len(idle) == 0:
 		return offer(Action{Do: AddMember, Group: g.Name}, size+" Add members until one is idle.")
 	}
@@ -154,8 +154,10 @@ func subscribeStep(s scene) cue {
 		return awaitGroup(newest)
 	case added:
 		return conclude("%s was assigned every partition and has its own offsets: publish/subscribe across groups, load balancing within a group.", newest.Name)
-	case len(s.Groups) == maxGroups || s.members() == len(names):
-		return noRoom
+	case len(s.Groups) == maxGroups:
+		return noRoom(maxGroups, "group")
+	case s.members() == len(names):
+		return noRoom(len(names), "member")
 	}
 	unused := slices.DeleteFunc([]string{"audit", "search", "shipping"}, func(name string) bool {
 		return slices.ContainsFunc(s.Groups, func(g Group) bool { return g.Name == name })

@@ -107,7 +107,8 @@ var claims = []claim{
 	{pattern: "@ was assigned every partition and has its own offsets: publish/subscribe across groups, load balancing within a group", holds: func(r reading) bool {
 		return owned(r.group(0)) == "[0 1 2 3]" && r.values[0] != r.Groups[0].Name
 	}},
-	{pattern: "The demo has no room for another member or group", holds: func(r reading) bool { return len(r.Groups) == maxGroups || len(r.everyone()) == len(names) }},
+	{pattern: "The demo has no room for more: it runs at most 3 groups", holds: func(r reading) bool { return len(r.Groups) == maxGroups }},
+	{pattern: "The demo has no room for more: it runs at most 12 members", holds: func(r reading) bool { return len(r.everyone()) == len(names) }},
 	{pattern: "Restarting removes those that were added", holds: func(r reading) bool { return r.Tour.Next == StartAll }},
 
 	// Buttons.

@@ -181,3 +181,14 @@ func TestTourStopsWaitingForAnEffectThatNeverComes(t *testing.T) {
 		}
 	})
 }
+
+func TestTourConcludesIfTheKilledLeaderRestartsAtOnce(t *testing.T) {
+	play(t, func(t *testing.T, e *Engine) {
+		do(t, e, Action{Do: Visit, To: "group"})
+		do(t, e, Action{Do: Advance})
+		time.Sleep(time.Second)
+		do(t, e, Action{Do: Revive, Member: "ann"})
+		time.Sleep(20 * time.Second)
+		wantSaid(t, e, "the coordinator picked bob")
+	})
+}
