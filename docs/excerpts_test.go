@@ -14,6 +14,7 @@ var excerpts = map[string]struct {
 	"docs/library/real-kafka.md": {"integration/cluster/failover_test.go", 1},
 	"docs/library/assignors.md":  {"assign/hard_cap_test.go", 1},
 	"docs/library/health.md":     {"integration/suite/features/outdated_credentials_test.go", 2},
+	"docs/library/stateful.md":   {"member/membertest/join_test.go", 2},
 	"docs/library/testing.md":    {"member/membertest/restart_test.go", 1},
 	"docs/start/migrating.md":    {"integration/suite/features/porting_test.go", 3},
 }
@@ -31,7 +32,7 @@ func isExcerpt(t *testing.T, page, snippet string) bool {
 	}
 	unindented := strings.ReplaceAll(string(source), "\n\t", "\n")
 	for part := range strings.SplitSeq(snippet, "…\n") {
-		if !strings.Contains(unindented, part) {
+		if !strings.Contains(unindented, part) && !strings.Contains(string(source), part) {
 			return false
 		}
 	}
