@@ -1,6 +1,7 @@
 // Package transact copies records from Kafka to Kafka exactly once. Under
-// read_committed, the output of each input record appears once, whichever members
-// or brokers fail. Each output partition keeps the order of each input partition.
+// read_committed, the output of each input record appears once. The exception is a fault
+// of Kafka 4.4.0, which repeats output if its transaction aborts while the output
+// partition has no leader. Each output partition keeps the order of each input partition.
 //
 // Each input partition has its own producer and transactions. A slow partition
 // therefore holds up no other, and a graceful rebalance aborts no transaction. A busy
