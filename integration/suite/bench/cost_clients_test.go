@@ -98,6 +98,7 @@ type clientWorkload struct {
 //     three series for each record. The batch handler has a MaxBatch of 100, and records one duration per call.
 //   - The other clients commit every second and write asynchronously, as their documentation advises for
 //     throughput.
+//   - Idle follows the two minutes of fast heartbeats after a Member's rebalance.
 //   - Behind is the first 40 s of a backlog in 24 partitions, with sixfold zstd compression and 5 ms per record.
 //     The clients run side by side.
 func BenchmarkClients(b *testing.B) {
@@ -115,7 +116,7 @@ func BenchmarkClients(b *testing.B) {
 		{"large", "1 KiB, µs", large, nil, perRecord, "%.1f", false},
 		{"small", "100 B with lz4, µs", small, nil, perRecord, "%.1f", false},
 		{"forward", "Forwarding, µs", large, []string{"-output", c.output.name}, perRecord, "%.1f", false},
-		{"idle", "Idle, millicores", c.create(12), []string{"-records=0", "-warm-up=10s", "-limit=20s"}, millicores, "%.1f", true},
+		{"idle", "Idle, millicores", c.create(12), []string{"-records=0", "-warm-up=140s", "-limit=20s"}, millicores, "%.1f", true},
 		{"behind", "Behind, peak resident MiB", compressed, []string{slowHandler, "-limit=40s"}, resident, "%.0f", true},
 	} {
 		b.Run(w.name, func(*testing.B) {
