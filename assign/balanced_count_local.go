@@ -30,7 +30,7 @@ func (p *problem) placeRacksFirst(r *racks, perKind bool, room []int32) {
 
 	s := newSpreader(p)
 	for _, t := range tiers(merged, len(p.ix.members), room) {
-		f := newLocalFlow(p, r, t, merged, allowed)
+		f := newLocalFlow(p, r, t, merged, partsOf, allowed)
 		for _, k := range t.kinds {
 			members := intersect(merged[k].eligible, t.members)
 			if !perKind {
@@ -101,17 +101,25 @@ type classShares struct {
 	nodes []int32 // by member
 }
 
-func newLocalFlow(p *problem, r *racks, t tier, kinds []kind, allowed shares) *localFlow {
+func newLocalFlow(p *problem, r *racks, t tier, kinds []kind, partsOf [][]part, allowed shares) *localFlow {
 	members := len(p.ix.members)
 	f := &localFlow{
-		problem: p, racks: r, tier: t, allowed: allowed,
-		network: mincostflow.New(2, 0), classes: make(map[string]*classShares),
+		problem: p, racks: r, tier: t, allowed: allowed, classes: make(map[string]*classShares),
 		shareNode: make([]int32, members), owned: make([]int32, members),
 	}
-	f.memberNode = f.addMemberNodes()
+	arcs := 0 // of the pools' shares, which are most of a large network
 	for _, k := range t.kinds {
 		f.total += kinds[k].size
+		pairs := len(partsOf[k]) * min(len(kinds[k].eligible), len(t.members))
+		switch allowed {
+		case evenShares:
+			arcs += pairs
+		case aboveShares:
+			arcs += 2 * pairs
+		}
 	}
+	f.network = mincostflow.New(2, arcs+arcs/4)
+	f.memberNode = f.addMemberNodes()
 	// Each cost outweighs the lower costs of all units.
 	f.remote = int64(f.total) + 1
 	f.uneven = f.remote * f.remote
@@ -137,30 +145,25 @@ func (f *localFlow) addPool(parts []part, members []int32) {
 			bySet[set] = append(bySet[set], part{pt.lane, pt.kind, units})
 		}
 	}
-	f.addShares(size, f.problem.kinds[parts[0].kind].class, members)
-	hubs := f.addHubs(size, members)
+	next := f.addToClass(size, f.problem.kinds[parts[0].kind].class)
+	f.countOwned(parts)
+	hubs := f.addHubs(size, members, next)
+	clear(f.owned)
 	for _, set := range slices.Sorted(maps.Keys(bySet)) {
 		f.addBatch(bySet[set], set, hubs)
 	}
 }
 
-// addShares sets shareNode, through which each member gets its units of a pool.
-func (f *localFlow) addShares(size int32, class string, members []int32) {
-	next := f.memberNode
-	if f.allowed == evenShares && class != "" {
-		if f.classes[class] == nil {
-			f.classes[class] = &classShares{nodes: f.addMemberNodes()}
-		}
-		f.classes[class].size += size
-		next = f.classes[class].nodes
+// addToClass adds a pool's units to its class, and returns the node that follows each member's share of the pool.
+func (f *localFlow) addToClass(size int32, class string) []int32 {
+	if f.allowed != evenShares || class == "" {
+		return f.memberNode
 	}
-	for _, m := range members {
-		f.shareNode[m] = next[m]
-		if f.allowed != anyShare {
-			f.shareNode[m] = f.network.AddNode()
-			f.limitShare(f.shareNode[m], next[m], size, int32(len(members)))
-		}
+	if f.classes[class] == nil {
+		f.classes[class] = &classShares{nodes: f.addMemberNodes()}
 	}
+	f.classes[class].size += size
+	return f.classes[class].nodes
 }
 
 // limitShare adds the arcs that carry one member's share of size units.
@@ -177,7 +180,7 @@ func (f *localFlow) limitShare(from, to, size, members int32) {
 	}
 }
 
-func (f *localFlow) addHubs(size int32, members []int32) (hubs []*hub) {
+func (f *localFlow) addHubs(size int32, members, next []int32) (hubs []*hub) {
 	byRack := make(map[int32]*hub)
 	for _, m := range members {
 		rack := f.racks.ofMember[m]
@@ -187,10 +190,33 @@ func (f *localFlow) addHubs(size int32, members []int32) (hubs []*hub) {
 			byRack[rack] = h
 			hubs = append(hubs, h)
 		}
-		arc := f.network.AddArc(h.node, f.shareNode[m], size, 0)
-		h.receivers = append(h.receivers, memberArc{m, arc})
+		first := f.addShare(h.node, m, next[m], size, int32(len(members)))
+		for arc := first; arc < f.network.NumArcs(); arc++ {
+			h.receivers = append(h.receivers, memberArc{m, arc})
+		}
 	}
 	return hubs
+}
+
+// addShare connects a hub to next through a member's share of the pool. The arcs that leave the hub are added last,
+// and it returns the first of them. If the member owns units of the pool, it sets shareNode.
+func (f *localFlow) addShare(hub, member, next, size, members int32) (first int32) {
+	switch {
+	case f.allowed == anyShare:
+		f.shareNode[member] = next
+	case f.owned[member] > 0:
+		f.shareNode[member] = f.network.AddNode()
+		f.limitShare(f.shareNode[member], next, size, members)
+	default:
+		// All units come from the hub, so the share needs no node. With small topics, this is the usual case.
+		first = f.network.NumArcs()
+		f.limitShare(hub, next, size, members)
+		for arc := first; arc < f.network.NumArcs(); arc++ {
+			f.network.Lengthen(arc)
+		}
+		return first
+	}
+	return f.network.AddArc(hub, f.shareNode[member], size, 0)
 }
 
 func (f *localFlow) addBatch(parts []part, set int32, hubs []*hub) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"reflect"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -159,6 +160,19 @@ func TestRacksFirstContradictsIgnoreRacks(t *testing.T) {
 	_, err := assign.Balanced{RacksFirst: true, IgnoreRacks: true}.Assign(assign.Group{})
 	if err == nil || !strings.Contains(err.Error(), "both RacksFirst and IgnoreRacks") {
 		t.Errorf("got the error %v, want one that names both options", err)
+	}
+}
+
+// Retry topics make such groups common.
+func TestRacksFirstAllocatesLittlePerSubscriptionOfSmallTopics(t *testing.T) {
+	const members, topics = 100, 300
+	g := fleet(members, topics, 6)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	mustAssign(t, assign.Balanced{RacksFirst: true}, g)
+	runtime.ReadMemStats(&after)
+	if each := (after.TotalAlloc - before.TotalAlloc) / (members * topics); each > 250 {
+		t.Errorf("allocated %d bytes for each pair of member and topic, want at most 250", each)
 	}
 }
 

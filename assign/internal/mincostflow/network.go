@@ -15,6 +15,7 @@ type Network struct {
 	to       []int32 // head node
 	residual []int32 // remaining capacity
 	cost     []int64
+	length   []int8 // for the level graph
 
 	first     []int32 // node → index in order of its first arc
 	order     []int32 // residual arcs, sorted by tail node
@@ -32,6 +33,7 @@ func New(nodes, arcs int) *Network {
 		to:       make([]int32, 0, 2*arcs),
 		residual: make([]int32, 0, 2*arcs),
 		cost:     make([]int64, 0, 2*arcs),
+		length:   make([]int8, 0, 2*arcs),
 	}
 }
 
@@ -48,7 +50,15 @@ func (n *Network) AddArc(from, to, capacity int32, cost int64) int32 {
 	n.to = append(n.to, to, from)
 	n.residual = append(n.residual, capacity, 0)
 	n.cost = append(n.cost, cost, -cost)
+	n.length = append(n.length, 1, 1)
 	return arc
+}
+
+// Lengthen makes an arc stand for a path of two arcs. Solve prefers short paths among equally cheap
+// ones, so it finds the same flow as with a node in between, in less time and memory.
+func (n *Network) Lengthen(arc int32) {
+	n.length[2*arc] = 2
+	n.length[2*arc+1] = 2
 }
 
 // NumArcs returns the number of arcs, which is also the number of the next arc to be added.
@@ -87,6 +97,9 @@ func (n *Network) prepare() {
 
 // unreached is larger than any distance.
 const unreached = math.MaxInt64
+
+// noLevel is larger than any level.
+const noLevel = math.MaxInt32
 
 // Solve augments the flow from source to sink to a maximum at minimum cost, and returns the amount
 // that it added. Repeated calls must use the same source and sink.
@@ -161,11 +174,11 @@ func (n *Network) admissible(arc int32) bool {
 	return n.residual[arc] > 0 && n.cost[arc]+n.potential[n.from(arc)] == n.potential[n.to[arc]]
 }
 
-// buildLevels labels nodes with their breadth-first distance from the source over admissible arcs.
+// buildLevels labels nodes with the length of the shortest path of admissible arcs from the source.
 // It returns false if the sink is unreachable.
 func (n *Network) buildLevels(source, sink int32) bool {
 	for i := range n.level {
-		n.level[i] = -1
+		n.level[i] = noLevel
 	}
 	n.level[source] = 0
 	n.queue = append(n.queue[:0], source)
@@ -175,13 +188,14 @@ func (n *Network) buildLevels(source, sink int32) bool {
 			continue
 		}
 		for _, arc := range n.order[n.first[node]:n.first[node+1]] {
-			if to := n.to[arc]; n.level[to] < 0 && n.admissible(arc) {
-				n.level[to] = n.level[node] + 1
+			to, level := n.to[arc], n.level[node]+int32(n.length[arc])
+			if level < n.level[to] && n.admissible(arc) {
+				n.level[to] = level
 				n.queue = append(n.queue, to)
 			}
 		}
 	}
-	if n.level[sink] < 0 {
+	if n.level[sink] == noLevel {
 		return false
 	}
 	copy(n.next, n.first[:n.nodes])
@@ -196,7 +210,7 @@ func (n *Network) push(node, sink, limit int32) int32 {
 	for ; n.next[node] < n.first[node+1]; n.next[node]++ {
 		arc := n.order[n.next[node]]
 		to := n.to[arc]
-		if n.level[to] != n.level[node]+1 || !n.admissible(arc) {
+		if n.level[to] != n.level[node]+int32(n.length[arc]) || !n.admissible(arc) {
 			continue
 		}
 		if pushed := n.push(to, sink, min(limit, n.residual[arc])); pushed > 0 {

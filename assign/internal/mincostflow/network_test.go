@@ -95,6 +95,35 @@ func TestSolveMatchesBruteForce(t *testing.T) {
 	randomtest.Showed(t, "more flow after Widen", grew, 100)
 }
 
+func TestALengthenedArcCarriesTheFlowOfTwoArcs(t *testing.T) {
+	const nodes = 8
+	for r := range randomtest.Cases(t, 2000) {
+		direct, split := mincostflow.New(nodes, 0), mincostflow.New(nodes, 0)
+		var inSplit []int32 // by arc of direct
+		for range 30 {
+			from, to, capacity, cost := r.Int32N(nodes), 1+r.Int32N(nodes-1), 1+r.Int32N(3), r.Int64N(2)
+			if from == sink || from == to {
+				continue
+			}
+			arc := direct.AddArc(from, to, capacity, cost)
+			if r.IntN(2) == 0 {
+				direct.Lengthen(arc)
+				between := split.AddNode()
+				split.AddArc(from, between, capacity, 0)
+				from = between
+			}
+			inSplit = append(inSplit, split.AddArc(from, to, capacity, cost))
+		}
+		direct.Solve(source, sink)
+		split.Solve(source, sink)
+		for arc := range direct.NumArcs() {
+			if got, want := direct.Flow(arc), split.Flow(inSplit[arc]); got != want {
+				t.Fatalf("got the flow %d on arc %d, want %d", got, arc, want)
+			}
+		}
+	}
+}
+
 func TestReachabilityGivesMinimumCuts(t *testing.T) {
 	for r := range randomtest.Cases(t, 2000) {
 		n, arcs := randomNetwork(r)
