@@ -1,8 +1,12 @@
 package output
 
 import (
+	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"fmt"
 	"io"
 	"strconv"
@@ -33,21 +37,27 @@ type envelope struct {
 	Errors     []inspect.Problem `json:"errors"`
 }
 
-// WriteJSON writes a reply as an indented envelope. If failed is set, its data is null.
+// WriteJSON writes a reply as an indented envelope. If failed is set, its data is null. It writes while it encodes,
+// because the lag of a large cluster is over 100 MB of text. After an error, the output is incomplete.
 func WriteJSON[T any](w io.Writer, schema string, reply inspect.Answer[T], failed bool) error {
 	e := envelope{Schema: schema, ClusterID: reply.ClusterID, ObservedAt: reply.ObservedAt, Warnings: reply.Warnings, Errors: reply.Errors}
 	if !failed {
 		e.Data = reply.Data
 	}
-	var encoded bytes.Buffer
-	encoder := json.NewEncoder(&encoded)
-	encoder.SetEscapeHTML(false)
-	encoder.SetIndent("", "  ")
-	if err := encoder.Encode(e); err != nil {
-		return err
+	buffered := bufio.NewWriterSize(w, 64<<10)
+	encoder := jsontext.NewEncoder(escapingWriter{buffered}, json.DefaultOptionsV1(), jsontext.EscapeForHTML(false), jsontext.WithIndent("  "))
+	err := jsonv2.MarshalEncode(encoder, e)
+	return cmp.Or(buffered.Flush(), err) // Flush also returns an earlier write error, without the encoder's wrapping
+}
+
+// An escapingWriter applies escapeUnprintable. A jsontext.Encoder writes whole tokens, so no character is split.
+type escapingWriter struct{ out io.Writer }
+
+func (w escapingWriter) Write(encoded []byte) (int, error) {
+	if _, err := w.out.Write(escapeUnprintable(encoded)); err != nil {
+		return 0, err
 	}
-	_, err := w.Write(escapeUnprintable(encoded.Bytes()))
-	return err
+	return len(encoded), nil
 }
 
 // escapeUnprintable escapes the characters that encoding/json leaves as they are but that affect a
