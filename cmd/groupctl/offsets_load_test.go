@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -24,6 +25,28 @@ func TestOffsetsLoadUsage(t *testing.T) {
 	} {
 		runArgs(t, strings.Fields("-b x offsets load "+args)...).wantCode(exit.Usage).wantNoStdout().wantOneErrorLine().wantStderr(wantText)
 	}
+}
+
+func TestOffsetsLoadOmitsIdlePartitions(t *testing.T) {
+	slowtest.SkipIfShort(t)
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newCluster(t)
+		wantPartitions := func(want int, args ...string) {
+			t.Helper()
+			time.AfterFunc(time.Second, func() { kafkatest.WriteLog(t, fake.Cluster, 7, kafkatest.GroupRecord("busy", "a", 1)) })
+			result := fake.run(t, append([]string{"offsets", "load"}, args...)...)
+			rows := strings.Split(strings.Split(result.stdout, "\n\n")[1], "\n")[1:]
+			hasBusy := slices.ContainsFunc(rows, func(row string) bool { return strings.HasPrefix(row, "7 ") })
+			result.check(len(rows) == want && hasBusy, fmt.Sprintf("%d partitions, with partition 7", want))
+		}
+		fake.run(t, "offsets", "load").wantCode(exit.OK).wantNotInStdout("\nPARTITION")
+		wantPartitions(1)
+		wantPartitions(50, "-o", "wide")
+
+		// A partition whose rate is unknown may be the overloaded one.
+		fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: "__consumer_offsets", Partitions: []int32{9}, Err: kerr.UnknownServerError, Count: -1})
+		wantPartitions(2)
+	})
 }
 
 func TestOffsetsLoadShowsTheBusiestGroups(t *testing.T) {

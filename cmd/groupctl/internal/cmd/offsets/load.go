@@ -27,7 +27,8 @@ func newLoadCommand(s *session.Session) *cobra.Command {
 		Use:   "load",
 		Short: "Show which groups load the coordinators",
 		Long: `Sample the writes to __consumer_offsets, and show them for each coordinator, and for the ten
-busiest partitions and groups. Use -o wide or -o json for all of them. Nothing is changed.
+busiest partitions and groups. Idle partitions are omitted. Use -o wide or -o json for all of them.
+Nothing is changed.
 
   RECORDS/S        records written per second; a commit writes one for each partition
   BYTES/S          an estimate of their size, before compression
@@ -83,18 +84,19 @@ func loadStatus(sample, elapsed time.Duration) string {
 }
 
 func loadTables(t *output.Table, load *inspect.OffsetsLoad) {
-	isShown := func(row int) bool { return row < busiestRows || t.Wide() }
 	t.Row("COORDINATOR", "PARTITIONS", "RECORDS/S", "BYTES/S", "LOG-SIZE")
 	for _, c := range load.Coordinators {
 		t.Row(output.Number(&c.Coordinator), strconv.Itoa(c.Partitions), rate(c.RecordsPerSecond), size(c.BytesPerSecond), size(c.LogBytes))
 	}
-	t.Gap()
-	t.Row("PARTITION", "COORDINATOR", "RECORDS/S", "BYTES/S", "LOG-SIZE")
+	var partitions [][]string
 	for i, p := range load.Partitions {
-		if isShown(i) {
-			t.Row(output.Number(&p.Partition), output.Number(p.Coordinator), rate(p.RecordsPerSecond), size(p.BytesPerSecond), size(p.LogBytes))
+		isIdle := p.RecordsPerSecond != nil && *p.RecordsPerSecond == 0
+		if t.Wide() || i < busiestRows && !isIdle {
+			partitions = append(partitions,
+				[]string{output.Number(&p.Partition), output.Number(p.Coordinator), rate(p.RecordsPerSecond), size(p.BytesPerSecond), size(p.LogBytes)})
 		}
 	}
+	t.Section(partitions, "PARTITION", "COORDINATOR", "RECORDS/S", "BYTES/S", "LOG-SIZE")
 	t.Gap()
 	switch {
 	case load.Groups == nil:
@@ -107,7 +109,7 @@ func loadTables(t *output.Table, load *inspect.OffsetsLoad) {
 	t.OmitIfAll("no", "ESTIMATED")
 	t.Row("GROUP", "PARTITION", "COORDINATOR", "RECORDS/S", "COMMITS/S", "TRANSACTIONAL/S", "BYTES/S", "ESTIMATED")
 	for i, g := range load.Groups {
-		if isShown(i) {
+		if t.Wide() || i < busiestRows {
 			t.Row(output.Name(g.Group), output.Number(&g.Partition), output.Number(&g.Coordinator), rate(&g.RecordsPerSecond),
 				rate(&g.CommitsPerSecond), rate(&g.TransactionalPerSecond), size(&g.BytesPerSecond), output.YesNo(&g.Estimated))
 		}
