@@ -184,7 +184,7 @@ func (n *Network) buildLevels(source, sink int32) bool {
 	n.queue = append(n.queue[:0], source)
 	for i := 0; i < len(n.queue); i++ {
 		node := n.queue[i]
-		if node == sink {
+		if n.level[node] >= n.level[sink] { // it is on no shortest path to the sink
 			continue
 		}
 		for _, arc := range n.order[n.first[node]:n.first[node+1]] {
