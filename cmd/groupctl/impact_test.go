@@ -62,8 +62,28 @@ func TestImpactFailsForAnUnsafeChange(t *testing.T) {
 		serveQuorum(t, fake.Cluster)
 		for _, more := range []string{"", "--clean", "--one-by-one", "--brokers-back 0,1"} {
 			args := strings.Fields("impact --brokers-down 0,1 " + more)
-			fake.run(t, args...).wantCode(exit.LimitExceeded).wantStdout("UNSAFE: the controller quorum").wantStdout("LEADERS-CHANGE")
+			fake.run(t, args...).wantCode(exit.LimitExceeded).wantStdout("UNSAFE: keep ").wantStdout("Otherwise the controller quorum").wantStdout("LEADERS-CHANGE")
 			fake.run(t, append(args, "-o", "json")...).wantCode(exit.LimitExceeded).wantStdout(`"UNSAFE_CHANGE"`)
+		}
+	})
+}
+
+func TestImpactRefusesBriefly(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newCluster(t)
+		serveQuorum(t, fake.Cluster)
+		fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.DescribeConfigs}, Resource: "orders", Err: kerr.TopicAuthorizationFailed, Count: -1})
+		for args, code := range map[string]int{
+			"--brokers-down 0,1,2": exit.LimitExceeded,
+			"--brokers-down 0":     exit.Partial,
+			"--rolling --brokers-down 0" + strings.Repeat(",1", 30):    exit.Partial,
+			"--one-by-one --brokers-down 0" + strings.Repeat(",0", 30): exit.Partial, // a warning for each
+		} {
+			brief := fake.run(t, strings.Fields("impact "+args)...)
+			brief.wantCode(code).wantStdout("-o wide").wantStderr("DESCRIBE_CONFIGS")
+			brief.check(strings.Count(brief.stdout+brief.stderr, "\n") <= 25, "at most 25 lines")
+			fake.run(t, strings.Fields("impact -o wide "+args)...).wantCode(code).wantStdout("\n__consumer_offsets ")
+			fake.run(t, strings.Fields("impact -o json "+args)...).wantCode(code).wantStdout(`"topic": "__consumer_offsets"`).wantNotInStdout(" more; ")
 		}
 	})
 }
@@ -73,7 +93,7 @@ func TestImpactSaysThatItsTablesOmitTheOutage(t *testing.T) {
 		fake := newCluster(t)
 		serveQuorum(t, fake.Cluster)
 		fake.run(t, "impact", "--brokers-down", "0,1", "--brokers-back", "0,1").
-			wantStdout("UNSAFE: the controller quorum").wantStdout("kept: 3 of 3 up").wantStdout("after the return")
+			wantStdout("Otherwise the controller quorum").wantStdout("kept: 3 of 3 up").wantStdout("after the return")
 		fake.run(t, "impact", "--brokers-down", "0,1").wantNotInStdout("after the return")
 	})
 }

@@ -47,7 +47,7 @@ func (c zooKeeperCluster) run(command string) outcome {
 // readingCommands are the commands that can use topic configs, with a part of their output.
 var readingCommands = map[string]string{
 	"group list --lag": "AGE", "group describe g": "AGE", "group explain g": "EMPTY", "group coordinator g": "yes",
-	"topic leaders": "orders", "impact --brokers-down 0": "orders", "elect preferred orders:0": "orders",
+	"topic leaders": "orders", "impact --brokers-down 0 -o wide": "orders", "elect preferred orders:0": "orders",
 }
 
 func TestZooKeeperOutageBlocksNoThreadByDefault(t *testing.T) {
@@ -119,7 +119,9 @@ func TestSkipTopicConfigsLeavesThemUnknown(t *testing.T) {
 		c.run("group list --lag --max-lag 5" + flag).wantCode(exit.OK).wantNoStderr()
 		c.run("topic leaders --under-min-isr" + flag).wantCode(exit.Partial).wantStderr(flag)
 		c.run("group explain g -o json" + flag).wantStdout("topic configs are not read")
-		c.run("impact --brokers-down 0 --clean -o json" + flag).wantCode(exit.Partial).wantStdout(`"underMinIsr": null`)
+		c.run("impact --brokers-back 0 -o json" + flag).wantCode(exit.Partial).wantStdout(`"underMinIsr": null`)
+		c.run("impact --brokers-down 0 --clean -o json" + flag).wantCode(exit.LimitExceeded).
+			wantStdout(`"underMinIsr": null`).wantStdout("replicate __consumer_offsets")
 		c.run("elect preferred orders:0" + flag).wantStderr("topic configs are not read")
 	})
 }

@@ -36,5 +36,5 @@ func ExampleRun() {
 	// orders-0: 3 to 1, in-sync
 	// majority kept: false
 	// true no-quorum
-	// UNSAFE: the controller quorum would lose its majority; 1 partition could go offline ("orders-0")
+	// UNSAFE: wait until node 3 is up and in sync. Otherwise the controller quorum would lose its majority; 1 partition could go offline ("orders-0")
 }

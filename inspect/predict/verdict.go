@@ -14,7 +14,8 @@ const (
 	Safe Safety = "SAFE"
 	// Unsafe means that a step can do harm.
 	Unsafe Safety = "UNSAFE"
-	// Unknown means that no harm was found, but the verdict has doubts.
+	// Unknown means that no harm was found, but the verdict has doubts. One of them is a [Stop] that leaves
+	// one in-sync replica of a partition that already lacks another, whatever its min.insync.replicas.
 	Unknown Safety = "UNKNOWN"
 )
 
@@ -32,27 +33,42 @@ type Verdict struct {
 	// [RuleLastKnownLeader], unless the partition has only one replica.
 	Unclean []TopicPartition `json:"unclean"`
 	// Unreplicated lists the partitions with one replica that a [Stop] takes offline. They do not
-	// make it unsafe, because no restart can avoid that.
+	// make it unsafe, because no restart can avoid that. Those of [OffsetsTopic] count as Offline instead,
+	// because the groups of every topic depend on them.
 	Unreplicated []TopicPartition `json:"unreplicated"`
 	// Doubts has a sentence for each unconfirmed fact that could hide harm, starting with [Cluster.Doubts].
 	Doubts []string `json:"doubts"`
+
+	remedies []string
 }
 
-// String returns the safety and the harms as one line.
+// String returns one line with the safety, what to wait for or do, and the harms. A verdict that was decoded
+// from JSON lacks the advice.
 func (v Verdict) String() string {
 	var text string
 	switch v.Safety {
 	case Safe:
 		text = "SAFE: the quorum is kept, and no replicated partition newly goes offline or below min.insync.replicas"
 	case Unsafe:
-		text = "UNSAFE: " + strings.Join(v.harms(), "; ")
+		text = "UNSAFE: " + v.advice(". Otherwise ") + strings.Join(v.harms(), "; ")
 	default:
-		text = "UNKNOWN: no harm was found, but the prediction is incomplete"
+		text = "UNKNOWN: " + v.advice(". Until then, ") + "harm cannot be ruled out"
 	}
 	if len(v.Unreplicated) > 0 {
 		text += ". Note: " + clause(v.Unreplicated, "with one replica would be offline meanwhile")
 	}
 	return text
+}
+
+// advice returns what to wait for or do, followed by suffix, or "" if that is unknown.
+func (v Verdict) advice(suffix string) string {
+	switch {
+	case len(v.remedies) > 0:
+		return strings.Join(v.remedies, "; ") + suffix
+	case v.Safety == Unknown && len(v.Doubts) > 0:
+		return "resolve this first: " + v.Doubts[0] + suffix
+	}
+	return ""
 }
 
 // harms returns the reasons that the steps are unsafe.

@@ -1,6 +1,7 @@
 package predict
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -57,6 +58,10 @@ func TestVerdictOfPartitions(t *testing.T) {
 		"a lagging follower restarts":      {on(2, three, two), []Step{Stop(3)}, Safe, ""},
 		"and is needed afterwards":         {on(2, three, two), all, Unknown, `out of sync now ("a-0")`},
 		"and is not needed afterwards":     {on(1, three, two), all, Safe, ""},
+		"two replicas":                     {on(1, two, two), all, Safe, ""},
+		"the last spare":                   {on(1, three, two), first, Unknown, `only one in-sync replica ("a-0"); wait until node 3 is`},
+		"the last spare crashes":           {on(1, three, two), []Step{Crash(1)}, Safe, ""},
+		"no spare, and none is lost":       {on(1, three, one), []Step{Stop(2)}, Safe, ""},
 		"a reassigned replica":             {moving, first, Unknown, `reassignment ("a-0")`},
 		"a reassignment elsewhere":         {moving, []Step{Stop(3)}, Safe, ""},
 	} {
@@ -100,6 +105,19 @@ func TestVerdictOfTheQuorum(t *testing.T) {
 			t.Fatal(err)
 		}
 		wantVerdict(t, name, o.Verdict, test.want, test.text)
+	}
+}
+
+func TestVerdictOfARackWithAllButOneReplica(t *testing.T) {
+	for want, isr := range map[Safety][]int32{Safe: {1, 2, 3, 4}, Unknown: {1, 2, 3}} {
+		c := threeRacks(dedicatedVoters, Partition{Topic: "a", Replicas: []int32{1, 2, 3, 4}, ISR: isr, Leader: 1, MinISR: 1})
+		c.Brokers = append(c.Brokers, Broker{ID: 4, Rack: "a"})
+		c.Brokers[1].Rack = "a"
+		r, err := Roll(c, StopRacks("a"), StopRacks("c"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		wantVerdict(t, fmt.Sprint("with the ISR ", isr), r.Verdict, want, "")
 	}
 }
 
@@ -184,6 +202,47 @@ func TestVerdictCoversEveryStep(t *testing.T) {
 				}
 			}
 			c = o.After
+		}
+	}
+}
+
+func TestVerdictBeginsWithTheRemedy(t *testing.T) {
+	on := func(topic string, minISR int, replicas, isr []int32) Partition {
+		return Partition{Topic: topic, Replicas: replicas, ISR: isr, Leader: isr[0], MinISR: minISR}
+	}
+	withoutThird := func(c Cluster) Cluster {
+		c.Brokers[2] = Broker{ID: 3, Down: true, Fenced: true}
+		return c
+	}
+	withThird := func(third Voter) Cluster { return threeRacks([]Voter{{ID: 1}, {ID: 2}, third}) }
+	one, two, three := []int32{1}, []int32{1, 2}, []int32{1, 2, 3}
+	unnoticed := threeRacks(dedicatedVoters, on("a", 1, three, three))
+	unnoticed.Brokers[2].Down = true
+	offline := withoutThird(threeRacks(dedicatedVoters, Partition{Topic: "a", Replicas: []int32{3, 4}, ISR: []int32{4}, Leader: NoLeader, Unclean: true}))
+	unread := threeRacks(dedicatedVoters)
+	unread.Doubts = []string{"broker 3 does not respond", "another doubt"}
+	const wait = "wait until node 3 is up and in sync. "
+	for name, test := range map[string]struct {
+		cluster Cluster
+		step    Step
+		want    string
+	}{
+		"a broker is down":         {withoutThird(threeRacks(dedicatedVoters, on("a", 1, three, two))), Stop(1), "UNKNOWN: " + wait},
+		"it is not fenced yet":     {unnoticed, Stop(1), "UNKNOWN: " + wait},
+		"it is catching up":        {threeRacks(dedicatedVoters, on("a", 2, three, two)), Stop(1), "UNSAFE: " + wait},
+		"two are absent":           {threeRacks(dedicatedVoters, on("a", 1, []int32{3, 2, 1}, one)), Stop(1), "UNSAFE: wait until nodes 2, 3 are up"},
+		"an absence is harmless":   {threeRacks(dedicatedVoters, on("a", 1, []int32{2, 3}, []int32{2}), on("b", 2, two, two)), Stop(1), "UNSAFE: keep node 1 up, or first add replicas"},
+		"a voter is down":          {withThird(Voter{ID: 3, Down: true}), Stop(1), "UNSAFE: " + wait},
+		"a voter is unconfirmed":   {withThird(Voter{ID: 3, Unconfirmed: true}), Stop(1), "UNKNOWN: " + wait},
+		"a voter has a new disk":   {withThird(Voter{ID: 3, Down: true, Replaced: true}), Stop(1), "UNSAFE: restore the vote of node 3, which has a new disk. "},
+		"too many voters":          {withThird(Voter{ID: 3}), Stop(1, 2), "UNSAFE: keep more of the quorum's voters up (nodes 1, 2, 3), or first add voters. "},
+		"the offsets' one replica": {threeRacks(dedicatedVoters, on(OffsetsTopic, 1, one, one)), Stop(1), "UNSAFE: replicate __consumer_offsets with kafka-reassign-partitions.sh, because some of its partitions are only on node 1. "},
+		"a stale replica returns":  {offline, Return(3), "UNSAFE: first bring back the last in-sync replica"},
+		"something was not read":   {unread, Stop(1), "UNKNOWN: resolve this first: broker 3 does not respond. "},
+	} {
+		o, err := Run(test.cluster, test.step)
+		if got := o.Verdict.String(); err != nil || !strings.HasPrefix(got, test.want) {
+			t.Errorf("%s: got %v and %q, want it to begin with %q", name, err, got, test.want)
 		}
 	}
 }

@@ -327,13 +327,20 @@ func TestElectionStateWithoutGroups(t *testing.T) {
 	})
 }
 
+// doubtsOnlyTheSpares reports whether errs are those of stopping broker 0 of newElectionFake, where both
+// partitions of orders lack a replica.
+func doubtsOnlyTheSpares(errs []inspect.Problem) bool {
+	const want = `2 partitions would keep only one in-sync replica ("orders-0", "orders-1"); wait until nodes 1, 7 are up and in sync`
+	return len(errs) == 1 && errs[0].Code == inspect.CodeUnconfirmed && errs[0].Message == want
+}
+
 func TestPredictUsesTheClusterState(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newElectionFake(t, 0)
 		joinGroup(t, fake, "workers", 1)
 		answer, err := inspect.New(newClient(t, fake)).Predict(testContext(t), predict.Stop(0))
-		if err != nil || answer.Err() != nil {
-			t.Fatalf("got error %v, errors %+v; want none", err, answer.Errors)
+		if err != nil || !doubtsOnlyTheSpares(answer.Errors) {
+			t.Fatalf("got error %v, errors %+v; want only the advice to wait for brokers 1 and 7", err, answer.Errors)
 		}
 		got := map[string]int32{}
 		for _, p := range answer.Data.Partitions {
@@ -371,7 +378,7 @@ func TestPredictRolling(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newElectionFake(t, 0)
 		answer, err := inspect.New(newClient(t, fake)).PredictRolling(testContext(t), predict.Stop(0), predict.Stop(7), predict.Stop(1))
-		if err != nil || answer.Err() != nil || len(answer.Data.Rounds) != 3 || len(answer.Data.Rounds[0].Partitions) != 4 || len(answer.Data.Rounds[1].Nodes) != 0 {
+		if err != nil || !doubtsOnlyTheSpares(answer.Errors) || len(answer.Data.Rounds) != 3 || len(answer.Data.Rounds[0].Partitions) != 4 || len(answer.Data.Rounds[1].Nodes) != 0 {
 			t.Fatalf("got error %v, answer %+v; want 3 steps, the first moving 4 partitions and the second without nodes", err, answer)
 		}
 		if len(answer.Warnings) != 1 || answer.Warnings[0].Message != "node 7 is already down, so stopping it has no effect" {
@@ -512,7 +519,7 @@ func TestPredictDoubtsUncleanElectionsThatOnlyABrokerAllows(t *testing.T) {
 				return resp, nil, true
 			})
 			answer, err := inspect.New(newClient(t, fake)).Predict(testContext(t), predict.Stop(0))
-			if err != nil || answer.Err() != nil {
+			if err != nil || !doubtsOnlyTheSpares(answer.Errors) {
 				t.Fatal(err, answer.Errors)
 			}
 			if got := answer.Data.Partitions[1]; got.Topic != "lossy" || got.Reason != predict.RuleUnclean || !slices.Equal(got.Alternatives, want) {

@@ -1,10 +1,12 @@
 package features
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -145,8 +147,10 @@ func (l *electionLab) commandAgrees(line string, o predict.Outcome) {
 		l.t.Helper()
 		harness.Eventually(l.t, fmt.Sprintf("groupctl %v prints what was predicted", args), func() (bool, string) {
 			printed, err := query()
-			printed.After, printed.Elections, printed.Idle = o.After, o.Elections, o.Idle // these are not printed
-			return err == nil && reflect.DeepEqual(printed, o), fmt.Sprintf("%v: %+v, predicted %+v", err, printed, o)
+			got, gotErr := json.Marshal(printed)
+			want, wantErr := json.Marshal(o)
+			err = errors.Join(err, gotErr, wantErr)
+			return err == nil && bytes.Equal(got, want), fmt.Sprintf("%v: %s, predicted %s", err, got, want)
 		})
 	}
 	printsTheSame(args, func() (predict.Outcome, error) {
@@ -177,7 +181,10 @@ func (l *electionLab) runImpact(data any, args []string) error {
 	if err != nil {
 		answer, err = l.ctl.TryJSON(l.t, 4, data, args...)
 	}
-	if err == nil && len(answer.Errors) > 0 {
+	isGap := func(p inspect.Problem) bool {
+		return !strings.Contains(p.Message, "would keep only one in-sync replica")
+	}
+	if err == nil && slices.ContainsFunc(answer.Errors, isGap) {
 		return fmt.Errorf("the prediction is incomplete: %v", answer.Errors)
 	}
 	return err
