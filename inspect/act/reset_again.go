@@ -133,7 +133,7 @@ func (a *Actor) planCommits(ctx context.Context, cluster *string, group string, 
 	for _, row := range wanted {
 		partitions = append(partitions, row.TopicPartition)
 	}
-	logs, err := a.logs(ctx, partitions, ToEnd())
+	logs, err := a.logs(ctx, partitions, ToStart())
 	if err != nil {
 		return reject(answer, problem.From(err, problem.Cluster, "read the partitions' start and end offsets", "DESCRIBE on the topics"))
 	}
@@ -146,7 +146,7 @@ func (a *Actor) planCommits(ctx context.Context, cluster *string, group string, 
 			to.Metadata = string(restored.WithoutTopicID())
 			row.To = &to
 		}
-		if _, err := logs.find(&row, ToEnd()); err != nil {
+		if _, err := logs.find(&row, ToStart()); err != nil {
 			answer.Errors = append(answer.Errors, noPlan(row.TopicPartition, err))
 			continue
 		}

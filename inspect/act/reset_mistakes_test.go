@@ -1,8 +1,11 @@
 package act_test
 
 import (
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -206,4 +209,75 @@ func TestResetDropsTheTopicID(t *testing.T) {
 		plan, _ = actor.PlanUndo(t.Context(), saved)
 		apply("undo", plan)
 	})
+}
+
+// openTransaction leaves a transaction open from offset 10 to 15 of orders-0.
+func openTransaction(t *testing.T, fake *kafkatest.Cluster) *kgo.Client {
+	t.Helper()
+	producer := fake.NewClient(t, kgo.TransactionalID("t"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	if err := producer.BeginTransaction(); err != nil {
+		t.Fatal(err)
+	}
+	for range 5 {
+		if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return producer
+}
+
+func TestResetToEndCutsNoTransaction(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake, client, _ := newFilledGroup(t)
+		openTransaction(t, fake)
+		actor := act.New(client)
+		check := func(group string, want int64) {
+			t.Helper()
+			plan, err := actor.PlanReset(t.Context(), group, act.ToEnd(), inOrders(0))
+			if err != nil || len(plan.Errors) > 0 {
+				t.Fatal(err, plan.Errors)
+			}
+			row := plan.Data.Partitions[0]
+			advises := strings.Contains(fmt.Sprint(plan.Warnings), "--to 15 --topic orders:0")
+			if row.To.Offset != want || row.End != 15 || advises != (want < 15) {
+				t.Errorf("from %v: got %v of %d with %v, want %d of 15, and advice only if they differ", row.From, row.To, row.End, plan.Warnings, want)
+			}
+		}
+		check("new", 10)
+		for committed, want := range map[int64]int64{3: 10, 10: 10, 11: 15, 15: 15} {
+			plan, _ := actor.PlanReset(t.Context(), "workers", act.ToOffset(committed), inOrders(0))
+			if _, err := actor.Reset(t.Context(), plan, save); err != nil {
+				t.Fatal(err)
+			}
+			check("workers", want)
+		}
+	})
+}
+
+// The high watermark is read first. It lies within a transaction that continues, and ends before the next request.
+func TestResetToEndCutsNoTransactionThatEndsMeanwhile(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake, client, _ := newFilledGroup(t)
+		producer := openTransaction(t, fake)
+		var finish sync.Once
+		fake.ControlKey(int16(kmsg.ListOffsets), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			fake.KeepControl()
+			if req.(*kmsg.ListOffsetsRequest).IsolationLevel == 1 {
+				finish.Do(func() { go commitOneMore(t, producer) })
+				fake.SleepControl(func() { time.Sleep(time.Second) })
+			}
+			return nil, nil, false
+		})
+		plan, err := act.New(client).PlanReset(t.Context(), "workers", act.ToEnd(), inOrders(0))
+		if err != nil || len(plan.Errors) > 0 || warns(plan, act.CodeOutOfRange) || plan.Data.Partitions[0].To.Offset != 17 {
+			t.Errorf("got %v, %+v, want offset 17, after the transaction's marker", err, plan)
+		}
+	})
+}
+
+func commitOneMore(t *testing.T, producer *kgo.Client) {
+	err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr()
+	if err := errors.Join(err, producer.EndTransaction(t.Context(), kgo.TryCommit)); err != nil {
+		t.Error(err)
+	}
 }

@@ -61,8 +61,15 @@ func (a *aged) checkResets(t *testing.T) {
 		if got := a.reset(t, topic, "--to", "start"); got != log.start || !strings.Contains(starts, fmt.Sprintf("%s:0:%d\n", topic, got)) {
 			t.Errorf("%s: got the start %d, want %d as in Kafka's tool:\n%s", topic, got, log.start, starts)
 		}
-		if got := a.reset(t, topic, "--to", "end"); got != log.end || !strings.Contains(ends, fmt.Sprintf("%s:0:%d\n", topic, got)) {
-			t.Errorf("%s: got the end %d, want %d as in Kafka's tool:\n%s", topic, got, log.end, ends)
+		var plan act.Reset
+		answer := a.ctl.Run(t, 0, &plan, "group", "reset", a.groups["stopped"].name, "--topic", topic, "--to", "end")
+		row := plan.Partitions[0]
+		if row.End != log.end || !strings.Contains(ends, fmt.Sprintf("%s:0:%d\n", topic, row.End)) {
+			t.Errorf("%s: got the end %d, want %d as in Kafka's tool:\n%s", topic, row.End, log.end, ends)
+		}
+		advises := strings.Contains(fmt.Sprint(answer.Warnings), fmt.Sprintf("--to %d --topic %s:0", log.end, topic))
+		if row.To.Offset != log.stable || advises != (log.stable < log.end) {
+			t.Errorf("%s: got %v with %v, want the last stable offset %d, and advice only if it is not the end", topic, row.To, answer.Warnings, log.stable)
 		}
 	}
 	if got, want := a.reset(t, prices, "--by", "10"), a.groups["stopped"].commits[prices]+10; got != want {
