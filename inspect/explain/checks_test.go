@@ -59,7 +59,7 @@ func checkCases() []progressCase {
 		{"another partition has no leader", stable(stuck, checked(CheckLeaders, CheckFailed, 1)), []Cause{BrokerFault, Stalled}, Certain, "topic leaders"},
 		{"a topic is missing", stable(checked(CheckTopics, CheckFailed)), []Cause{MissingTopic}, Certain, "create the topic"},
 		{"a partition has no owner", stable(checked(CheckOwners, CheckFailed, 0)), []Cause{UnownedPartitions}, Certain, "Nothing, if the assignor"},
-		{"records wait without an owner", stable(waiting(func(b *Backlog) { b.Owner = nil }), checked(CheckOwners, CheckFailed, 0)), []Cause{UnownedPartitions}, Certain, "restore a member"},
+		{"records wait without an owner", stable(waiting(func(b *Backlog) { b.Owner = nil }), checked(CheckOwners, CheckFailed, 0)), []Cause{UnownedPartitions}, Certain, "Start a member"},
 		{"a partition is withheld", []Observation{logged(0, 1, a), logged(594, 2, a, b), checked(CheckOwners, CheckFailed, 2)}, healthy, Possible, "joined"},
 		{"the owner does not subscribe", stable(stuck, checked(CheckAssignment, CheckFailed, 0)), []Cause{InvalidAssignment}, Certain, "same topics"},
 		{"an offset is out of range", stable(checked(CheckOffsets, CheckFailed)), []Cause{OffsetsOutOfRange}, Certain, "group reset"},

@@ -55,8 +55,7 @@
 //
 // # Order of the verdicts
 //
-// An ongoing fault precedes faults that ended over a minute ago. [UnownedPartitions] says when
-// a partition without an owner counts as ongoing.
+// An ongoing fault precedes faults that ended over a minute ago.
 //
 // If a partition is stalled and its owners keep crashing or being evicted, [Stalled] precedes
 // [LeavesRepeatedly], [SlowToRejoin], [SessionExpired], [RollingRestart], [FallingBehind] and

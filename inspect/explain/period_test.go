@@ -2,7 +2,6 @@ package explain
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -82,7 +81,7 @@ func TestPeriodWithAGapSaysThatRebalancesAreMissing(t *testing.T) {
 	}
 }
 
-func TestPeriodThatHidesADepartureAllowsForAHold(t *testing.T) {
+func TestPeriodThatHidesADepartureStillRanksUnownedPartitionsFirst(t *testing.T) {
 	b := member("b-1", 1)
 	unowned := checked(CheckOwners, CheckFailed, 0)
 	unowned.Check.Sure = Possible
@@ -91,11 +90,11 @@ func TestPeriodThatHidesADepartureAllowsForAHold(t *testing.T) {
 		b.Stalled = false
 	})
 	period := Period{Span: Span{at(0), at(600)}, Seen: []Span{{at(0), at(600)}}}
-	for survivorAt, want := range map[float64]Sureness{540: Possible, 60: Likely} {
+	for _, survivorAt := range []float64{540, 60} {
 		seen := []Observation{logged(survivorAt, 9, b), polled(595, "Stable", b), polled(600, "Stable", b), unowned, backlog}
 		verdicts := DiagnosePeriod("g", seen, Limits{}, period).Verdicts
-		if !slices.ContainsFunc(verdicts, func(v Verdict) bool { return v.Cause == UnownedPartitions && v.Sure == want }) {
-			t.Errorf("with a generation at %v s: got %+v, want unowned partitions (%s)", survivorAt, verdicts, want)
+		if verdicts[0].Cause != UnownedPartitions || verdicts[0].Sure != Likely {
+			t.Errorf("with a generation at %v s: got %+v, want unowned partitions (likely) first", survivorAt, verdicts)
 		}
 	}
 }

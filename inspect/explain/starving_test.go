@@ -35,8 +35,8 @@ func TestUnownedPartitionsRankByTheirBacklog(t *testing.T) {
 		"no records wait":               {nil, RollingRestart},
 		"records wait":                  {[]Observation{backlog}, UnownedPartitions},
 		"the group has just rebalanced": {[]Observation{logged(590, 8, a, b, c, member("d-1")), backlog}, RollingRestart},
-		"a Hold may reserve it":         {departed(500), RollingRestart},
-		"a Hold would have ended":       {departed(290), UnownedPartitions},
+		"its owner left recently":       {departed(500), UnownedPartitions},
+		"its owner left long ago":       {departed(290), UnownedPartitions},
 	} {
 		present := []Observation{polled(595, "Stable", a, b, c), polled(600, "Stable", a, b, c), unowned}
 		d := Diagnose("g", slices.Concat(deployed, test.more, present), Limits{})
@@ -44,7 +44,7 @@ func TestUnownedPartitionsRankByTheirBacklog(t *testing.T) {
 		if first.Cause != test.want {
 			t.Errorf("%s: got %v, want %s first", name, causesOf(d), test.want)
 		}
-		if first.Cause == UnownedPartitions && (first.Sure != Likely || strings.HasPrefix(first.Do, "Nothing")) {
+		if first.Cause == UnownedPartitions && (first.Sure != Likely || !strings.HasPrefix(first.Do, "Start a member")) {
 			t.Errorf("%s: got %+v, want a likely fault with a remedy", name, first)
 		}
 	}
