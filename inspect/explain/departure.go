@@ -156,7 +156,11 @@ func (c departureClassifier) classify(d *departure) {
 		return
 	}
 	if d.successor != nil && !c.outlived(d) && c.mayHaveExpired(d) {
-		d.kind, d.confidence = departureExpired, Likely
+		d.kind = departureExpired
+		session := cmp.Or(c.sessionOf(d.member), defaultSession)
+		if r.apart(d.successor) >= session/2 { // a shorter overlap also fits an idle member that a deployment replaces
+			d.confidence = Likely
+		}
 		d.addEvidence(r.at, r.source, fmt.Sprintf("%s went away after a member of the same name had joined: it did not leave, so its session expired", memberName(d.member.MemberRef)))
 		return
 	}
