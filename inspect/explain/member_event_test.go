@@ -137,3 +137,25 @@ func TestMissingAShortGenerationIsNoDeparture(t *testing.T) {
 		t.Errorf("got verdicts %+v, want no departure", d.Verdicts)
 	}
 }
+
+func TestWarningsAreQuotedAsWritten(t *testing.T) {
+	const lead = "Lead may be running nowhere, because the group's leader is another client or lacks Lead; use Elect while the group has such members"
+	a := member("a-1", 0)
+	for message, want := range map[string]struct{ says, evidence string }{
+		lead:                        {strings.TrimSuffix(lead, " while the group has such members") + " …", lead},
+		"Election of A failed":      {"Election of A failed", "Election of A failed"},
+		"Timeout":                   {"Timeout", "Timeout"},
+		"group member skipped":      {"skipped", "skipped"},
+		strings.Repeat("Käse ", 70): {strings.Repeat("Käse ", 20) + "…", strings.Repeat("Käse ", 60) + "…"},
+		strings.Repeat("ä", 400):    {strings.Repeat("ä", 100) + " …", strings.Repeat("ä", 300) + " …"},
+	} {
+		events, err := ReadMemberEvents(strings.NewReader(line(590, fmt.Sprintf(`"level":"WARN","group":"g","msg":%q`, message))), "g", start)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := Diagnose("g", append(events.Said, logged(-900, 1, a), polled(600, "Stable", a)), Limits{}).Verdicts[0]
+		if !strings.Contains(got.Says, `"`+want.says+`"`) || !strings.HasSuffix(got.Evidence[0].Text, `"`+want.evidence+`"`) {
+			t.Errorf("got %+v, want the quotations %q", got, want)
+		}
+	}
+}

@@ -192,13 +192,18 @@ func (h *Heard) other(group string) {
 	h.Others[group]++
 }
 
-// kindIn extracts the event kind from a log message of package member.
+// kindIn extracts the event kind from a log message of package member. It returns any other message as it is, so
+// that a warning can be quoted.
 func kindIn(message string) string {
-	message = strings.ToLower(message)
+	lower := strings.ToLower(message)
 	for _, prefix := range []string{"group member ", "election "} {
-		if kind, found := strings.CutPrefix(message, prefix); found {
+		kind, found := strings.CutPrefix(lower, prefix)
+		if found && !strings.Contains(kind, " ") {
 			return kind
 		}
+	}
+	if membershipKinds[lower] {
+		return lower
 	}
 	return message
 }

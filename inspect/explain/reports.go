@@ -85,7 +85,7 @@ func describeReport(h *history, e *MemberEvent) string {
 			description += ", first at " + first.At.UTC().Format(time.TimeOnly+"Z")
 		}
 	}
-	return fmt.Sprintf("%s logged that %s: %.300q", memberName(refOf(*e)), description, e.Error)
+	return fmt.Sprintf("%s logged that %s: %s", memberName(refOf(*e)), description, quoteUpTo(e.Error, longQuote))
 }
 
 // failedAlike returns the latest failure with the error of e on another record, which is in the

@@ -3,8 +3,10 @@ package explain
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/groupkit/groupkit/inspect/explain/internal/about"
 	"github.com/groupkit/groupkit/inspect/watch"
@@ -48,6 +50,22 @@ func memberNames(members []watch.MemberRef) string {
 		names = append(names, memberName(m))
 	}
 	return joinWithAnd(names)
+}
+
+// The most characters that are quoted from a member's log, in a summary and in evidence.
+const shortQuote, longQuote = 100, 300
+
+// quoteUpTo quotes the words of text that fit in limit characters, and marks an omission. It cuts a word only if
+// the first one is too long.
+func quoteUpTo(text string, limit int) string {
+	if utf8.RuneCountInString(text) <= limit {
+		return strconv.Quote(text)
+	}
+	words, _, found := strings.CutLast(fmt.Sprintf("%.*s", limit+1, text), " ")
+	if !found {
+		words = fmt.Sprintf("%.*s", limit, text)
+	}
+	return strconv.Quote(words + " …")
 }
 
 // joinWithAnd joins words with commas and "and".

@@ -78,7 +78,7 @@ func unquotedWarnings(h *history, findings []*finding) []*finding {
 			member := refOf(*o.Said)
 			members[cmp.Or(member.ID, member.ClientID)] = member
 		}
-		kinds = append(kinds, fmt.Sprintf("%.100q", o.Said.Kind))
+		kinds = append(kinds, quoteUpTo(o.Said.Kind, shortQuote))
 		f.addEvidence(o.At, o.Source, describeWarning(o.Said))
 	}
 	if len(kinds) == 0 {
@@ -122,12 +122,12 @@ func (h *history) isCurrentWarning(o Observation) bool {
 }
 
 func describeWarning(e *MemberEvent) string {
-	text := fmt.Sprintf("%s logged %.100q", memberName(refOf(*e)), e.Kind)
+	text := memberName(refOf(*e)) + " logged " + quoteUpTo(e.Kind, longQuote)
 	if e.Topic != "" {
-		text += fmt.Sprintf(" for the topic %.300q", e.Topic)
+		text += " for the topic " + quoteUpTo(e.Topic, longQuote)
 	}
 	if detail := cmp.Or(e.Error, e.Reason); detail != "" {
-		text += fmt.Sprintf(": %.300q", detail)
+		text += ": " + quoteUpTo(detail, longQuote)
 	}
 	return text
 }
