@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -134,4 +135,16 @@ func TestExplainNamesAMissingACLOnce(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestExplainPrintsThePeriodBeforeUntil(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newCluster(t)
+		time.Sleep(time.Hour)
+		until := time.Now().UTC().Add(-30 * time.Minute).Truncate(time.Second)
+		event := fmt.Sprintf(`{"time":%q,"member":"a-1","kind":"left"}`, until.Add(-time.Minute).Format(time.RFC3339))
+		log := files(t, map[string]string{"log": event}) + "/log"
+		fake.run(t, "group", "explain", "workers", "--events", log, "--until", until.Format(time.RFC3339), "--since", "2m").
+			wantStdout("period: " + until.Add(-2*time.Minute).Format(time.RFC3339) + " to " + until.Format(time.RFC3339) + "\n")
+	})
 }

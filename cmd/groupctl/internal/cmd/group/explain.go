@@ -36,8 +36,9 @@ coordinator for five seconds (--for). If that topic is not readable, or if no re
 completes, polling is the only source, so poll longer, such as --for 2m. Ctrl-C stops polling
 and prints the diagnosis so far. A second Ctrl-C exits immediately.
 
---until TIME diagnoses the rebalances of the hour before that time. It reads only the history,
-without polling, and reaches periods that other groups' commits have pushed beyond the read limit.
+--until TIME diagnoses the rebalances of the hour before that time; a duration in --since counts
+back from it. It reads only the history, without polling, and reaches periods that other groups'
+commits have pushed beyond the read limit.
 
 --events FILE adds a member's log to the evidence, and can be repeated. A client that the
 coordinator rejects appears only in its own log, and so does the reason why a handler or a
@@ -65,7 +66,7 @@ DESCRIBE_CONFIGS on the topics and on __consumer_offsets.`,
 	command.Flags().DurationVar(&duration, "for", 5*time.Second, "how long to poll the coordinator, such as 2m")
 	command.Flags().DurationVar(&stallAfter, "stall-after", time.Minute, "report a partition as stalled once records have waited this long without a change of its committed offset; unless you set it, a group that commits rarely or is catching up gets longer")
 	command.Flags().StringVar(&since, "since", "1h", "start of the history and of --events: a duration such as 30m, or a time such as 2026-01-31T12:00:00Z")
-	command.Flags().StringVar(&until, "until", "", "end of the history, as a duration or a time; unless you set --since, the history starts an hour earlier")
+	command.Flags().StringVar(&until, "until", "", "end of the history, as a duration or a time; a duration in --since counts back from it")
 	command.Flags().StringArrayVar(&events, "events", nil, "a member's log file, with one JSON object per line, or - for standard input; repeatable")
 	command.Flags().StringVar(&html, "html", "", "also write an HTML report with a member timeline to this file")
 	command.RunE = func(command *cobra.Command, args []string) error {
@@ -75,7 +76,7 @@ DESCRIBE_CONFIGS on the topics and on __consumer_offsets.`,
 		if stallAfter <= 0 {
 			return exit.Usagef("--stall-after must be positive, such as --stall-after 5m")
 		}
-		how, err := parsePeriod(since, until, command.Flags().Changed("since"), s.Warn)
+		how, err := parsePeriod(since, until, s.Warn)
 		if err != nil {
 			return err
 		}
@@ -129,6 +130,9 @@ DESCRIBE_CONFIGS on the topics and on __consumer_offsets.`,
 					s.OmitWarning(seen.Warnings[i])
 					d.Unknown = mergeLogDenials(d.Unknown)
 				}
+				if until := how.Until.UTC(); !until.IsZero() {
+					t.Line("period: ", until.Add(-how.Since).Format(time.RFC3339)+" to "+until.Format(time.RFC3339))
+				}
 				diagnosisText(t, d)
 			},
 		})
@@ -140,9 +144,8 @@ DESCRIBE_CONFIGS on the topics and on __consumer_offsets.`,
 	return command
 }
 
-// parsePeriod converts --since and --until. Both count back from now, except that the default of --since counts back
-// from --until.
-func parsePeriod(since, until string, hasSince bool, warn func(string)) (how inspect.Explaining, err error) {
+// parsePeriod converts --since and --until. A duration in --since counts back from --until.
+func parsePeriod(since, until string, warn func(string)) (how inspect.Explaining, err error) {
 	now := time.Now()
 	from, err := cmdline.ParseTime("since", since, now, warn)
 	if err != nil {
@@ -153,12 +156,13 @@ func parsePeriod(since, until string, hasSince bool, warn func(string)) (how ins
 		return how, err
 	}
 	how = inspect.Explaining{Since: now.Sub(from.At), Until: to.At}
+	isDuration := from.Relative && from.Missing == "" // a time of day is relative too
 	switch {
 	case !from.At.Before(now):
 		return how, cmdline.NotPast(since)
 	case to.At.After(now):
 		return how, exit.Usagef("--until %q is in the future; check its time zone, or omit it", until)
-	case until == "", !hasSince:
+	case until == "", isDuration:
 	case !from.At.Before(to.At):
 		return how, exit.Usagef("--since %q is not before --until %q; choose an earlier --since", since, until)
 	default:

@@ -10,19 +10,19 @@ func TestParsePeriod(t *testing.T) {
 	const noon = "2020-01-31T12:00:00Z"
 	for _, test := range []struct {
 		since, until string
-		hasSince     bool
 		want         time.Duration
 		err          string
 	}{
 		{since: "1h", want: time.Hour},
 		{since: "1h", until: noon, want: time.Hour},
-		{since: "2020-01-31T11:50:00Z", until: noon, hasSince: true, want: 10 * time.Minute},
-		{since: "3h", until: "30m", hasSince: true, want: 150 * time.Minute},
-		{since: "1h", until: noon, hasSince: true, err: "is not before --until"},
+		{since: "2020-01-31T11:50:00Z", until: noon, want: 10 * time.Minute},
+		{since: "3h", until: "30m", want: 3 * time.Hour},
+		{since: "2m", until: noon, want: 2 * time.Minute},
+		{since: noon, until: noon, err: "is not before --until"},
 		{since: "1h", until: "2999-01-31T12:00:00Z", err: "is in the future"},
 		{since: "1h", until: "soon", err: "invalid --until"},
 	} {
-		how, err := parsePeriod(test.since, test.until, test.hasSince, func(string) {})
+		how, err := parsePeriod(test.since, test.until, func(string) {})
 		switch {
 		case test.err != "":
 			if err == nil || !strings.Contains(err.Error(), test.err) {
