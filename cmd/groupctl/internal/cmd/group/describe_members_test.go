@@ -73,3 +73,37 @@ func TestSeveralGroupsHaveAGroupColumn(t *testing.T) {
 		t.Errorf("got error %v, want a lag row that starts with the group:\n%s", err, b.String())
 	}
 }
+
+func TestDescribeListsUnownedPartitions(t *testing.T) {
+	lag := &inspect.GroupLag{Partitions: []inspect.PartitionLag{
+		{Topic: "former", Lag: new(int64(9))},
+		{Topic: "new", Uncommitted: true},
+		{Topic: "orders", Partition: 0, Lag: new(int64(2000))},
+		{Topic: "orders", Partition: 1, Lag: new(int64(80))},
+		{Topic: "orders", Partition: 2, Lag: new(int64(5)), Member: new("a")},
+	}}
+	owner := inspect.Member{ID: "a", Topics: []string{"new", "orders"}, Assigned: []inspect.TopicPartitions{{Topic: "orders", Partitions: []int32{2}}}}
+	for name, test := range map[string]struct {
+		kind, state string
+		members     []inspect.Member
+		isListed    bool
+	}{
+		"stable":                   {"classic", "Stable", []inspect.Member{owner}, true},
+		"rebalancing":              {"consumer", "Reconciling", []inspect.Member{owner}, false},
+		"empty":                    {"classic", "Empty", nil, false},
+		"a share group":            {"share", "Stable", []inspect.Member{owner}, false},
+		"an assignment is unknown": {"classic", "Stable", []inspect.Member{owner, {ID: "b"}}, false},
+	} {
+		for _, partitions := range []bool{false, true} {
+			var b strings.Builder
+			groups := []inspect.Group{{Group: "g", Type: &test.kind, State: &test.state, Members: test.members, Lag: lag}}
+			if err := output.WriteTable(&b, false, func(t *output.Table) { groupTables(t, groups, partitions) }); err != nil {
+				t.Fatal(err)
+			}
+			const table = "\n\nUNOWNED  PARTITIONS  LAG\nnew      0           0+\norders   0-1         2080\n\n"
+			if got := b.String(); strings.Contains(got, table) != test.isListed || strings.Contains(got, "UNOWNED") != test.isListed {
+				t.Errorf("%s: want the table of unowned partitions = %t, got:\n%s", name, test.isListed, got)
+			}
+		}
+	}
+}
