@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/deadletters"
 	"github.com/groupkit/groupkit/member"
@@ -338,6 +339,23 @@ func TestRecordsDeletedBeforeReplay(t *testing.T) {
 		answer, err := deadletters.In(b.client, "dead").Replay(t.Context(), plan, 0)
 		if err != nil || answer.Data.Done || answer.Data.Sent != 95 || !slices.Equal(codes(answer.Errors), []string{"NOT_SENT"}) {
 			t.Errorf("got %v, %+v, %v, want 95 records sent and NOT_SENT", err, answer.Data, answer.Errors)
+		}
+	})
+}
+
+func TestReplayNamesAHardRuleThatLeavesItsTopicUnassigned(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		for _, topic := range []string{"orders", "dead", "billing.replay"} {
+			kafka.CreateTopic(topic, 2)
+		}
+		cfg := member.Config{Group: "billing", Topics: []string{"orders"}, DeadLetterTopic: "dead", ReplayTopic: "billing.replay"}
+		cfg.Protocols = []member.Protocol{{Assignor: assign.Require("first", func(c assign.Candidate) bool { return c.Partition == 0 })}}
+		m := kafka.Start(cfg, func(context.Context, []*kgo.Record) error { return member.Permanent(errors.New("invalid")) })
+		kafka.ProduceRecords(&kgo.Record{Topic: "orders"})
+		time.Sleep(10 * time.Second)
+		plan := (&billing{client: m.Client()}).plan(t, deadletters.Request{})
+		if !slices.Equal(codes(plan.Errors), []string{"NOT_READ"}) || !strings.Contains(plan.Errors[0].Message, "assign.Require") {
+			t.Errorf("got errors %v, want NOT_READ because of the rule", plan.Errors)
 		}
 	})
 }
