@@ -13,6 +13,7 @@
 //   - Every rebalance that the member owes the group is triggered, also if the client is
 //     attached late or a rebalance is interrupted.
 //   - Evictions and protocol conversions that kgo does not report are detected.
+//   - A member whose protocols all have a hard rule takes no partition from the broker, until SetAnnounce(false).
 //
 // One mutex guards the Group, apart from the state of a JoinGroup. It is never held during a
 // request, an event or a callback. A second lock guards that state, and does span them. Only

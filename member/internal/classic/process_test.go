@@ -125,6 +125,7 @@ func (p *process) addOwner() *Owner {
 		Evicted:  p.evictions.Add,
 		Rejected: func(error) {},
 		Assigned: func([]byte, []assign.TopicPartitions, memberbytes.AssignmentNote) {},
+		Stranded: func(_, _ []string) {},
 		Tokens:   func() TokenStore { return &p.tokens },
 	}
 	return p.config.Owner

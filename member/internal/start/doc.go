@@ -4,7 +4,8 @@
 // kgo resolves "the end" or a timestamp only when it fetches, and reports nothing until
 // a record arrives. A [Resolver] resolves it at once, so that the offset can be committed
 // before any record is handled, as Kafka's Java consumer does. Otherwise a member that
-// starts at the end would skip everything produced until its next start.
+// starts at the end would skip everything produced until its next start. For the
+// same reason, a group's leader commits the start of a partition that it leaves unassigned.
 //
 // Each request has a short timeout. What the brokers do not report in time is left to kgo,
 // and the caller tries again. kgo never gets "the end", which moves while a leader is down,

@@ -16,7 +16,7 @@ import (
 func TestACommitIsStaleOnlyIfItsTopicWasDeleted(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := kafkatest.NewCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))
-		r := New(channel.For(cluster.NewClient(t), kgox.Settings{}), nil, true)
+		r := New(channel.For(cluster.NewClient(t), kgox.Settings{}), nil, true, nil)
 		current, deleted, unknown := cluster.TopicInfo("t").TopicID, [16]byte{1}, [16]byte{}
 		for name, c := range map[string]struct {
 			own, noted, after [16]byte

@@ -264,8 +264,12 @@ func (p *process) checkRequests(whileListing int) {
 			previous = s.at
 		}
 	}
-	if allowed := p.retryTopicSearches(); early > allowed {
-		p.w.t.Errorf("got %d rounds of requests within a second of another, want at most %d", early, allowed)
+	others := p.retryTopicSearches()
+	if p.w.job.Log == startAtEnd {
+		others++ // the member checks whether its group is new
+	}
+	if early > others {
+		p.w.t.Errorf("got %d rounds of requests within a second of another, want at most %d", early, others)
 	}
 	// A round may have been ordered just before each rebalance.
 	if allowed := whileListing + 2*p.w.job.Copies; needless > allowed {

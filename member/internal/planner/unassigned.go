@@ -1,0 +1,68 @@
+package planner
+
+import (
+	"slices"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/assignors"
+	"github.com/groupkit/groupkit/internal/kgox"
+)
+
+// incompleteTopics returns the topics that do not exist yet, or in which a hard rule leaves partitions unassigned. It
+// reads the assignment, because Plan.Unmet is empty if the rule has failed.
+func (r *Rebalance) incompleteTopics() (list []assign.Topic) {
+	if !r.rule.isSet() {
+		return nil
+	}
+	assigned := make(map[string]int32, len(r.group.Topics))
+	for _, owned := range r.target.Assignment {
+		for _, tp := range owned {
+			assigned[tp.Topic] += int32(len(tp.Partitions))
+		}
+	}
+	for _, t := range r.group.Topics {
+		if assigned[t.Name] < t.Partitions || t.Partitions == 0 {
+			list = append(list, t)
+		}
+	}
+	return list
+}
+
+// strandedRetries returns groupmeta.Announcement.Stranded.
+func (r *Rebalance) strandedRetries() []string {
+	if !r.rule.isSet() {
+		return nil
+	}
+	names := []string{}
+	for _, t := range r.incompleteTopics() {
+		if t.Source != "" && t.Source != assignors.AllTopics {
+			names = append(names, t.Name)
+		}
+	}
+	return names
+}
+
+// Ownerless returns the partitions that a hard rule leaves unassigned in the leader's own topics, without retry and replay
+// topics. It omits those that somebody may commit in this generation: a member that revokes them, or a live reset.
+func (r *Rebalance) Ownerless() (parts []kgox.TopicPartition) {
+	topics := r.incompleteTopics()
+	if len(topics) == 0 || r.pause.active() {
+		return nil
+	}
+	leader := slices.IndexFunc(r.group.Members, func(m assign.Member) bool { return m.Leader })
+	if leader < 0 { // its metadata is unreadable
+		return nil
+	}
+	current, next := r.group.Ownership().Owners(), r.target.Assignment.Owners()
+	for _, t := range topics {
+		if t.Source != "" || !slices.Contains(r.group.Members[leader].Topics, t.Name) {
+			continue
+		}
+		for p := range t.Partitions {
+			if current[t.Name][p] == "" && next[t.Name][p] == "" {
+				parts = append(parts, kgox.TP(t.Name, p))
+			}
+		}
+	}
+	return parts
+}
