@@ -386,3 +386,29 @@ func TestAtEndLogsTheRecordsThatItSkipsInAGroupWithCommits(t *testing.T) {
 		}
 	})
 }
+
+func TestCoPartitionReportsUnequalPartitionCounts(t *testing.T) {
+	withSplitGroup(t, func(t *testing.T, g *splitGroup) {
+		g.kafka.CreateTopic("joined", 4)
+		cfg := g.config("any")
+		cfg.Topics = []string{"in", "joined"}
+		cfg.Protocols = []member.Protocol{{Assignor: assign.Balanced{CoPartition: [][]string{cfg.Topics}}}}
+		m := g.start(cfg)
+		if h := m.Health(); h.Err != nil {
+			t.Errorf("got the health %v at first, want time to grow both topics", h)
+		}
+		time.Sleep(3 * time.Minute)
+		const report = "have 2 and 4 partitions"
+		if h := m.Health(); !h.Ready() || h.Owned != 6 || !strings.Contains(fmt.Sprint(h.Err), report) || len(g.log.LinesWith(report)) != 1 {
+			t.Errorf("got the health %v and the log %q, want 6 partitions, and one report in each", h, &g.log)
+		}
+		if _, err := kadm.NewClient(m.Client()).UpdatePartitions(t.Context(), 4, "in"); err != nil {
+			t.Fatal(err)
+		}
+		m.Client().ForceMetadataRefresh()
+		time.Sleep(30 * time.Second)
+		if h := m.Health(); h.Err != nil || h.Owned != 8 {
+			t.Errorf("got the health %v with equal counts, want 8 partitions and no error", h)
+		}
+	})
+}

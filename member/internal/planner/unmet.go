@@ -3,6 +3,7 @@ package planner
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -52,7 +53,7 @@ func (r *Rebalance) findViolations(previous *Rebalance, now time.Time) (list []v
 			episodes[identity(v.Unmet)] = v.episode
 		}
 	}
-	unmet := r.unknownTopics()
+	unmet := append(r.unknownTopics(), r.unequalJoins()...)
 	for _, u := range r.target.Unmet {
 		if u.Constraint == assign.ConstraintPin || u.Constraint == assign.ConstraintPrefer || isCap(u.Constraint) {
 			unmet = append(unmet, u)
@@ -82,6 +83,39 @@ func (r *Rebalance) unknownTopics() (list []assign.Unmet) {
 		check(pin.Topic, assign.ConstraintPin)
 	}
 	return list
+}
+
+// unequalJoins lists the CoPartition sets whose topics have different partition counts, under no topic.
+func (r *Rebalance) unequalJoins() (list []assign.Unmet) {
+	b, _ := assignors.AsBalanced(r.in.Protocol.Assignor)
+	if len(b.CoPartition) == 0 {
+		return nil
+	}
+	counts := make(map[string]int32, len(r.group.Topics))
+	for _, t := range r.group.Topics {
+		counts[t.Name] = t.Partitions
+	}
+	for _, set := range b.CoPartition {
+		set = slices.DeleteFunc(slices.Clone(set), func(topic string) bool { return counts[topic] == 0 })
+		other := slices.IndexFunc(set, func(topic string) bool { return counts[topic] != counts[set[0]] })
+		if other >= 0 {
+			reason := fmt.Sprintf("the co-partitioned topics %q and %q have %d and %d partitions, so a join can miss matches; give them the same count",
+				set[0], set[other], counts[set[0]], counts[set[other]])
+			list = append(list, assign.Unmet{Partition: wholeTopic, Constraint: assign.ConstraintCoPartition, Reason: reason})
+		}
+	}
+	return list
+}
+
+// lastingUnequalJoin returns the first result of unequalJoins that has lasted unmetDelay, or nil. Growing two topics
+// takes two commands.
+func (r *Rebalance) lastingUnequalJoin() error {
+	for _, v := range r.violations {
+		if v.Topic == "" && !time.Now().Before(v.episode.due) {
+			return errors.New(v.Reason)
+		}
+	}
+	return nil
 }
 
 // HasViolations reports whether the leader should call LogViolations.
