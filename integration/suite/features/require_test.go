@@ -2,12 +2,16 @@ package features
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -139,4 +143,132 @@ func (s *scheduler) awaitReport(want bool) {
 	harness.Eventually(s.t, fmt.Sprint("a member reports the rule: ", want), func() (bool, string) {
 		return slices.ContainsFunc(s.members, reports) == want, fmt.Sprint(s.members[0].Health(), s.members[1].Health())
 	})
+}
+
+// A halvedGroup consumes two partitions under a rule that gives each to the members with its number, or with "*".
+type halvedGroup struct {
+	t            *testing.T
+	kafka        *cluster.Cluster
+	group, topic string
+
+	isDown       atomic.Bool
+	calls, saved capture.Counter[string] // by value
+}
+
+func newHalvedGroup(t *testing.T) *halvedGroup {
+	kafka := cluster.Shared(t)
+	return &halvedGroup{t: t, kafka: kafka, group: harness.UniqueName(t, "group"), topic: harness.NewTopic(t, kafka, 2)}
+}
+
+func (g *halvedGroup) start(half string, configure func(*member.Config)) *harness.Runner {
+	mayTake := func(half string, partition int32) bool { return half == "*" || half == fmt.Sprint(partition) }
+	rule := assign.Require("halves", func(c assign.Candidate) bool { return mayTake(c.Member.Labels["half"], c.Partition) })
+	return harness.StartHandler(g.t, g.kafka, g.group, g.topic, half, func(cfg *member.Config) {
+		cfg.Protocols = []member.Protocol{{Assignor: rule}}
+		cfg.Traits.Labels = map[string]string{"half": half}
+		if configure != nil {
+			configure(cfg)
+		}
+	}, func(_ context.Context, r *kgo.Record) error {
+		if _, partition, _ := member.Origin(r); !mayTake(half, partition) {
+			g.t.Errorf("the member %s got a record of partition %d, want none", half, partition)
+		}
+		g.calls.Add(string(r.Value))
+		if g.isDown.Load() {
+			return errors.New("the store is down")
+		}
+		g.saved.Add(string(r.Value))
+		return nil
+	})
+}
+
+func (g *halvedGroup) awaitSaved(want int) {
+	harness.Eventually(g.t, fmt.Sprint(want, " records are saved"), func() (bool, string) {
+		return g.saved.Distinct() == want, fmt.Sprint(g.saved.Counts())
+	})
+}
+
+func (g *halvedGroup) awaitHealth(r *harness.Runner, what string, holds func(member.Health) bool) {
+	harness.Eventually(g.t, what, func() (bool, string) { return holds(r.Health()), r.Health().String() })
+}
+
+func withDelay(delay time.Duration) func(*member.Config) {
+	return func(cfg *member.Config) { cfg.RetryDelays = []time.Duration{delay} }
+}
+
+func TestRequireTakesNoPartitionFromTheBroker(t *testing.T) {
+	t.Parallel()
+	g := newHalvedGroup(t)
+	intruder := harness.StartBatchHandler(t, g.kafka, g.group, g.topic, "intruder", func(cfg *member.Config) {
+		cfg.GroupProtocol = member.ConsumerProtocol
+		cfg.Client = []kgo.Opt{kgo.SeedBrokers(g.kafka.Seeds()...)}
+	}, func(context.Context, []*kgo.Record) error { return nil })
+	g.awaitHealth(intruder, "the KIP-848 consumer has the group", func(h member.Health) bool { return h.Owned == 2 })
+	m := g.start("0", nil)
+	g.awaitHealth(intruder, "the broker has moved a partition", func(h member.Health) bool { return h.Owned == 1 })
+	g.awaitHealth(m, "the member refuses it", func(h member.Health) bool { return errors.Is(h.Err, member.ErrLeaderless) })
+	intruder.MustClose(t)
+	harness.ProduceValues(t, g.kafka, g.topic, "job", 10)
+	g.awaitSaved(5)
+	for _, e := range m.Events.All() {
+		if e.Kind == member.EventAssigned && len(e.Assigned) > 0 && !e.Leader {
+			t.Errorf("got %v from the broker, want nothing", e.Assigned)
+		}
+	}
+}
+
+func TestRequireRetriesInPlaceIfItsRuleSplitsATopic(t *testing.T) {
+	t.Parallel()
+	g := newHalvedGroup(t)
+	g.isDown.Store(true)
+	harness.ProduceValues(t, g.kafka, g.topic, "job", 10)
+	g.start("0", withDelay(time.Minute))
+	g.start("1", withDelay(time.Minute))
+	harness.Eventually(t, "the first record of each partition has failed repeatedly", func() (bool, string) {
+		calls := slices.Collect(maps.Values(g.calls.Counts()))
+		return len(calls) == 2 && slices.Min(calls) >= 4, fmt.Sprint(g.calls.Counts())
+	})
+	g.isDown.Store(false)
+	g.awaitSaved(10)
+}
+
+func TestRequireAdoptsRetriesAfterTheirDelayIsRemoved(t *testing.T) {
+	cluster.Full(t) // a retry is adopted once it is 15 s overdue
+	t.Parallel()
+	g := newHalvedGroup(t)
+	g.isDown.Store(true)
+	former := g.start("*", withDelay(5*time.Second))
+	g.awaitHealth(former, "the retry topic is assigned", func(h member.Health) bool { return h.Owned == 4 && h.Ready() })
+	harness.ProduceValues(t, g.kafka, g.topic, "job", 10)
+	harness.Eventually(t, "the records have moved", func() (bool, string) {
+		sum := harness.CommittedSum(t, g.kafka, g.group)
+		return sum == 10, fmt.Sprint(sum)
+	})
+	former.MustClose(t)
+	g.isDown.Store(false)
+	time.Sleep(20 * time.Second)
+
+	restricted := g.start("0", nil)
+	g.awaitHealth(restricted, "the leader reports the retry topic", func(h member.Health) bool { return strings.Contains(fmt.Sprint(h.Err), "cannot assign 3") })
+	g.start("*", nil)
+	g.awaitSaved(10)
+}
+
+func TestRequireKeepsRecordsForALateMemberWithAtEnd(t *testing.T) {
+	t.Parallel()
+	g := newHalvedGroup(t)
+	atEnd := func(cfg *member.Config) {
+		cfg.Client = append(cfg.Client, kgo.ConsumeStartOffset(kgo.NewOffset().AtEnd()))
+	}
+	harness.ProduceValues(t, g.kafka, g.topic, "history", 4)
+	g.awaitHealth(g.start("0", atEnd), "the first member is ready", member.Health.Ready)
+	harness.ProduceValues(t, g.kafka, g.topic, "job", 10)
+	g.awaitSaved(5)
+	g.start("1", atEnd)
+	g.awaitSaved(10)
+	for value := range g.saved.Counts() {
+		if strings.HasPrefix(value, "history") {
+			t.Errorf("got the record %s, want none from before the group's start", value)
+		}
+	}
 }
