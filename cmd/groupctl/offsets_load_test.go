@@ -37,7 +37,7 @@ func TestOffsetsLoadOmitsIdlePartitions(t *testing.T) {
 			result := fake.run(t, append([]string{"offsets", "load"}, args...)...)
 			rows := strings.Split(strings.Split(result.stdout, "\n\n")[1], "\n")[1:]
 			hasBusy := slices.ContainsFunc(rows, func(row string) bool { return strings.HasPrefix(row, "7 ") })
-			result.check(len(rows) == want && hasBusy, fmt.Sprintf("%d partitions, with partition 7", want))
+			result.check(len(rows) == want && hasBusy, "%d partitions, with partition 7", want)
 		}
 		fake.run(t, "offsets", "load").wantCode(exit.OK).wantNotInStdout("\nPARTITION")
 		wantPartitions(1)
