@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -26,6 +27,21 @@ var errBrokerIgnoresRule = fmt.Errorf("the member takes no partitions, because t
 // offersOnlyRules reports whether every protocol of the member has a hard rule.
 func (g *Group) offersOnlyRules() bool {
 	return !slices.ContainsFunc(g.cfg.Protocols, func(p groupmeta.Protocol) bool { return !assignors.IsRequired(p.Assignor) })
+}
+
+// retryEndings returns memberbytes.JoinNote.RetryEndings for a subscription.
+func (g *Group) retryEndings(p groupmeta.Protocol, topics []string) (endings []string) {
+	if g.cfg.Owner == nil || !assignors.IsRequired(p.Assignor) {
+		return nil
+	}
+	for _, topic := range topics {
+		source := g.cfg.Owner.RetrySource(topic)
+		ending, hasSource := strings.CutPrefix(topic, source)
+		if source != "" && hasSource && !slices.Contains(endings, ending) {
+			endings = append(endings, ending)
+		}
+	}
+	return endings
 }
 
 // refuseIfByBroker empties an assignment that the broker has made, unless the member may run without its hard rule.
