@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/groupkit/groupkit/assign"
-	"github.com/groupkit/groupkit/internal/assignors"
 	"github.com/groupkit/groupkit/internal/kgox"
 )
 
@@ -28,14 +27,20 @@ func (r *Rebalance) incompleteTopics() (list []assign.Topic) {
 	return list
 }
 
-// strandedRetries returns groupmeta.Announcement.Stranded.
+// strandedRetries returns groupmeta.Announcement.Stranded. It omits the retry topics of a source without owners, to which
+// nobody writes, so that absent tenants do not fill the list.
 func (r *Rebalance) strandedRetries() []string {
 	if !r.rule.isSet() {
 		return nil
 	}
 	names := []string{}
-	for _, t := range r.incompleteTopics() {
-		if t.Source != "" && t.Source != assignors.AllTopics {
+	retries := slices.DeleteFunc(r.incompleteTopics(), func(t assign.Topic) bool { return t.Source == "" })
+	if len(retries) == 0 {
+		return names
+	}
+	current, next := r.group.Ownership().Owners(), r.target.Assignment.Owners()
+	for _, t := range retries {
+		if len(current[t.Source]) > 0 || len(next[t.Source]) > 0 {
 			names = append(names, t.Name)
 		}
 	}

@@ -27,6 +27,7 @@ func TestRequireAnnouncesTooManyStrandedTopicsAsAll(t *testing.T) {
 		first           string
 	}{{20, 10, "t-g-retry-0"}, {200, 10, "*"}, {20, 1000, "*"}} {
 		r := New(Config{}).Begin(Input{Protocol: cooperative(assign.Require("sizes", firstOnLarge)), Announce: func() bool { return true }})
+		r.target.Assignment = assign.Assignment{"me": {{Topic: "t", Partitions: []int32{0}}}}
 		for i := range c.topics {
 			r.group.Topics = append(r.group.Topics, assign.Topic{Name: fmt.Sprint("t-g-retry-", i), Partitions: 1, Source: "t"})
 		}
