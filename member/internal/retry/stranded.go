@@ -31,8 +31,9 @@ func (w *Writer) IsStranded(topic string) bool {
 	return slices.Contains(s.topics, topic) || slices.Contains(s.topics, assignors.AllTopics) || !slices.Contains(s.subscribed, topic)
 }
 
-func (w *Writer) hasStranded() bool {
+// strandedTopics returns groupmeta.Announcement.Stranded.
+func (w *Writer) strandedTopics() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return len(w.stranded.topics) > 0
+	return w.stranded.topics
 }

@@ -111,20 +111,30 @@ func (w *Writer) setProblems(problems map[string]error) {
 func (w *Writer) consumeFormerTopics(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, w.settings.Session)
 	defer cancel()
-	resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, w.client) // all topics
-	if err != nil {
-		return false
-	}
-	for _, topic := range resp.Topics {
-		if topic.Topic == nil || topic.ErrorCode != 0 || slices.Contains(w.cfg.Topics, *topic.Topic) || w.cfg.Lookup(*topic.Topic) == nil {
-			continue
-		}
+	former, err := w.listTopics(ctx, func(name string) bool { return w.cfg.Lookup(name) != nil })
+	for _, topic := range former {
 		w.mu.Lock()
-		w.former = append(w.former, *topic.Topic)
+		w.former = append(w.former, topic)
 		w.mu.Unlock()
-		w.client.AddConsumeTopics(*topic.Topic)
+		w.client.AddConsumeTopics(topic)
 	}
-	return true
+	return err == nil
+}
+
+// listTopics returns the cluster's topics that match, except those in Config.Topics. It returns nil only with an error.
+func (w *Writer) listTopics(ctx context.Context, matches func(name string) bool) ([]string, error) {
+	resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, w.client)
+	if err != nil {
+		return nil, err
+	}
+	names := []string{}
+	for _, topic := range resp.Topics {
+		exists := topic.Topic != nil && topic.ErrorCode == 0
+		if exists && !slices.Contains(w.cfg.Topics, *topic.Topic) && matches(*topic.Topic) {
+			names = append(names, *topic.Topic)
+		}
+	}
+	return names, nil
 }
 
 // A topicCheck is the result of createTopics.
