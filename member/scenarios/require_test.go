@@ -215,7 +215,8 @@ func TestRequireOutlastsARestartOfTheOnlyUnrestrictedMember(t *testing.T) {
 				g.kafka.CreateTopic("dead", 1)
 				start := func(kind string) *membertest.Member {
 					cfg := g.config(kind, 10*time.Second, time.Minute)
-					if cfg.DeadLetterTopic = deadLetters; deadLetters != "" {
+					cfg.DeadLetterTopic = deadLetters
+					if deadLetters != "" {
 						cfg.OnFailure = func(context.Context, member.Failure) member.Decision { return member.DeadLetter }
 					}
 					return g.start(cfg)
@@ -282,6 +283,117 @@ func TestRequireAdoptsRetriesAfterTheDelaysAreRemoved(t *testing.T) {
 		if h := even.Health(); h.Err != nil || h.Owned != 1 {
 			t.Errorf("got the health %v with nothing pending, want one partition and no error", h)
 		}
+	})
+}
+
+func TestRequireAdoptsRetriesThatNeverHadAnOwner(t *testing.T) {
+	slowtest.SkipIfShort(t)
+	withSplitGroup(t, func(t *testing.T, g *splitGroup) {
+		former := g.start(g.config("even", time.Minute))
+		former.SetAnnounce(false) // so that it writes to the unassigned topic
+		time.Sleep(10 * time.Second)
+		g.isDown.Store(true)
+		g.produce(0)
+		time.Sleep(10 * time.Second)
+		g.stop(former)
+		g.isDown.Store(false)
+		g.start(g.config("any"))
+		time.Sleep(4 * time.Minute)
+		g.wantSaved(3)
+	})
+}
+
+func TestRequireSharesOneSearchForRetriesInASplitGroup(t *testing.T) {
+	slowtest.SkipIfShort(t)
+	withSplitGroup(t, func(t *testing.T, g *splitGroup) {
+		for _, kind := range []string{"even", "odd", "even"} {
+			g.start(g.config(kind, time.Minute))
+		}
+		time.Sleep(time.Minute)
+		var searches atomic.Int32
+		g.kafka.Fake().ControlKey(kmsg.OffsetFetch.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			searches.Add(1)
+			return nil, nil, false
+		})
+		time.Sleep(5 * time.Minute)
+		if got := searches.Load(); got > 6 {
+			t.Errorf("got %d requests for the group's offsets in five minutes, want one a minute", got)
+		}
+	})
+}
+
+func TestRequireHoldsForRetryTopicsWhoseSuffixTheLeaderLacks(t *testing.T) {
+	slowtest.SkipIfShort(t)
+	for name, isConfigured := range map[string]bool{"adopted": false, "configured": true} {
+		t.Run(name, func(t *testing.T) {
+			withSplitGroup(t, func(t *testing.T, g *splitGroup) {
+				withSuffix := func(kind string) member.Config {
+					cfg := g.config(kind, time.Minute)
+					cfg.RetrySuffix = "-again"
+					return cfg
+				}
+				former := g.start(withSuffix("any"))
+				g.isDown.Store(true)
+				for key := range 8 { // for both retry partitions
+					g.kafka.ProduceRecords(&kgo.Record{Topic: "in", Partition: 1, Key: fmt.Append(nil, key), Value: fmt.Append(nil, key)})
+				}
+				time.Sleep(10 * time.Second)
+				g.stop(former)
+				g.isDown.Store(false)
+
+				g.start(g.config("odd")) // it leads, and does not own partition 0
+				follower := g.config("even")
+				if isConfigured {
+					follower = withSuffix("even")
+				}
+				g.start(follower)
+				time.Sleep(4 * time.Minute)
+				g.wantSaved(0)
+				g.start(g.config("any"))
+				time.Sleep(time.Minute)
+				g.wantSaved(8)
+			})
+		})
+	}
+}
+
+func TestRequireUsesRetryTopicsWhileManyTenantsHaveNoMember(t *testing.T) {
+	slowtest.SkipIfShort(t)
+	withSplitGroup(t, func(t *testing.T, g *splitGroup) {
+		cfg := g.config("any", time.Hour)
+		cfg.Protocols = []member.Protocol{{Assignor: assign.Require("tenants", func(c assign.Candidate) bool { return c.Topic.Name == "in" })}}
+		for i := range 30 {
+			topic := fmt.Sprint("orders-of-an-absent-tenant-", i)
+			g.kafka.CreateTopic(topic, 1)
+			cfg.Topics = append(cfg.Topics, topic)
+		}
+		g.start(cfg)
+		g.isDown.Store(true)
+		g.produce(0)
+		time.Sleep(time.Minute)
+		g.wantRecords("in-g-retry-3600000", 3)
+	})
+}
+
+// Such a Backoff suits a few attempts, but not a delay that is spent in place.
+func TestRequireRetriesInPlaceWithoutTheProgramsBackoff(t *testing.T) {
+	withSplitGroup(t, func(t *testing.T, g *splitGroup) {
+		cfg := g.config("even", time.Minute)
+		cfg.Attempts = 2
+		cfg.Backoff = func(attempt int) time.Duration {
+			if attempt > cfg.Attempts {
+				t.Errorf("got a call of Backoff for attempt %d, want at most %d", attempt, cfg.Attempts)
+				return time.Hour
+			}
+			return 0
+		}
+		g.start(cfg)
+		g.isDown.Store(true)
+		g.produce(0)
+		time.Sleep(30 * time.Second)
+		g.isDown.Store(false)
+		time.Sleep(20 * time.Second)
+		g.wantSaved(3)
 	})
 }
 
