@@ -1,6 +1,7 @@
 package start
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"maps"
@@ -24,34 +25,44 @@ func (r *Resolver) CommitStarts(ctx context.Context, parts []kgox.TopicPartition
 	if !r.startsAtEnd() {
 		return
 	}
+	if err := r.commitStarts(ctx, parts, commit); err != nil {
+		r.events.Warn("cannot commit the start of an unassigned partition, so its first owner starts at the end", slog.Any("err", err))
+	}
+}
+
+// commitStarts returns the first error that another attempt would get too.
+func (r *Resolver) commitStarts(ctx context.Context, parts []kgox.TopicPartition, commit CommitFunc) (rejection error) {
 	open := make(map[kgox.TopicPartition]kgo.Offset, len(parts))
 	for _, tp := range parts {
 		open[tp] = r.initial
 	}
 	for attempt := 1; len(open) > 0; attempt++ {
 		if attempt > 1 && !xtime.Sleep(ctx, xsync.Backoff(attempt)) {
-			return
+			break
 		}
 		commits, err := request.Commits(ctx, r.channel, slices.Collect(maps.Keys(open)))
-		if r.isRejected(err) {
-			return
+		if request.IsRejected(err) {
+			return err
 		}
 		if err != nil {
 			continue
 		}
 		for _, c := range commits {
-			if c.Offset >= 0 || r.isRejected(c.Err) {
+			if c.Offset >= 0 || request.IsRejected(c.Err) {
+				rejection = cmp.Or(rejection, c.Err)
 				delete(open, c.TopicPartition)
 			}
 		}
 		for topic, offsets := range r.resolveOpen(ctx, open, commits) {
-			if err := commit(ctx, topic, offsets); err == nil || r.isRejected(err) {
+			if err := commit(ctx, topic, offsets); err == nil || request.IsRejected(err) {
+				rejection = cmp.Or(rejection, err)
 				for number := range offsets {
 					delete(open, kgox.TP(topic, number))
 				}
 			}
 		}
 	}
+	return rejection
 }
 
 // resolveOpen returns the known starts by topic, of the partitions that commits shows to have none. It updates open, so
@@ -76,13 +87,4 @@ func (r *Resolver) resolveOpen(ctx context.Context, open map[kgox.TopicPartition
 		}
 	}
 	return starts
-}
-
-// isRejected logs and reports an error that another attempt would get too.
-func (r *Resolver) isRejected(err error) bool {
-	if !request.IsRejected(err) {
-		return false
-	}
-	r.events.Warn("cannot commit the start of an unassigned partition, so its first owner starts at the end", slog.Any("err", err))
-	return true
 }
