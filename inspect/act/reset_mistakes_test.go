@@ -251,6 +251,13 @@ func TestResetToEndCutsNoTransaction(t *testing.T) {
 			}
 			check("workers", want)
 		}
+
+		beyond := kadm.Offsets{}
+		beyond.AddOffset("orders", 0, 1000, -1) // as after the topic was recreated
+		if err := kadm.NewClient(client).CommitAllOffsets(t.Context(), "workers", beyond); err != nil {
+			t.Fatal(err)
+		}
+		check("workers", 10)
 	})
 }
 
