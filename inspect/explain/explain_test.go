@@ -103,6 +103,8 @@ func verdictCases() []verdictCase {
 	slowPlan := logged(20, 2, a, b, c)
 	slowPlan.Record.Entered = at(14)
 
+	retrying := member("a-1", 0)
+	retrying.Topics = []string{"orders", "orders-g-retry-1000"}
 	return []verdictCase{
 		{"nothing", nil, []Cause{Unexplained}, Possible, "There are no observations", ""},
 		{"quiet and busy", slices.Concat([]Observation{logged(0, 1, a, b, c), polled(9, "Stable", a, b, c)}, commits(0, 60, 1, 0, 1, 2, 3, 4, 5)), []Cause{Fine}, Certain, "did not rebalance", "366 commits"},
@@ -225,6 +227,7 @@ func verdictCases() []verdictCase {
 		{"a slow plan that had begun before the first poll", []Observation{polled(0, "CompletingRebalance", a, b), polled(6, "CompletingRebalance", a, b), polled(6.5, "Stable", a, b)}, []Cause{SlowPlan}, Likely, "up to 6s to compute the assignment", "waited for the leader's assignment"},
 		{"a quick rebalance that had begun before the first poll", []Observation{polled(0, "CompletingRebalance", a, b), polled(1, "Stable", a, b)}, []Cause{Fine}, Certain, "completed a rebalance that was already in progress", ""},
 		{"another subscription", []Observation{logged(0, 1, a, b), logged(9, 2, other, b)}, []Cause{SubscriptionChanged}, Certain, `"a-1" changed its subscription`, "now subscribes to orders, payments instead of orders"},
+		{"a retry topic was created", []Observation{logged(0, 1, a, b), logged(9, 2, retrying, b)}, []Cause{Fine}, Likely, "without a change of members", ""},
 		{"more partitions", []Observation{logged(0, 1, member("a-1", 0, 1), member("b-1", 2, 3)), logged(9, 2, member("a-1", 0, 1, 4), member("b-1", 2, 3, 5))}, []Cause{PartitionsChanged}, Likely, "partition count of a subscribed topic changed", "6 partitions of orders are assigned; there were 4 before"},
 		{"metadata that does not decode", []Observation{polled(0, "Stable", a, unreadable)}, []Cause{UnreadableMetadata}, Certain, `The metadata of "x-1"`, "does not decode"},
 		{"metadata that did not decode, of one that is gone", []Observation{logged(0, 1, a), logged(10, 2, a, unreadable), logged(70, 3, a), polled(3000, "Stable", a)}, []Cause{Fine, UnreadableMetadata}, Likely, "Nothing else is wrong", ""},

@@ -26,6 +26,8 @@ func TestUnownedPartitionsRankByTheirBacklog(t *testing.T) {
 	departed := func(seconds float64) []Observation {
 		return []Observation{logged(200, 8, a, b, c, member("d-1", 0)), logged(seconds, 9, a, b, c), backlog}
 	}
+	resubscribed := member("c-2", 2)
+	resubscribed.Topics = []string{"orders", "payments"}
 	unowned := checked(CheckOwners, CheckFailed, 0)
 	unowned.Check.Sure = Possible
 	for name, test := range map[string]struct {
@@ -35,6 +37,7 @@ func TestUnownedPartitionsRankByTheirBacklog(t *testing.T) {
 		"no records wait":               {nil, RollingRestart},
 		"records wait":                  {[]Observation{backlog}, UnownedPartitions},
 		"the group has just rebalanced": {[]Observation{logged(590, 8, a, b, c, member("d-1")), backlog}, RollingRestart},
+		"a more certain fault":          {[]Observation{logged(560, 8, a, b, resubscribed), backlog}, UnownedPartitions},
 		"its owner left recently":       {departed(500), UnownedPartitions},
 		"its owner left long ago":       {departed(290), UnownedPartitions},
 	} {

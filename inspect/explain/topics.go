@@ -7,23 +7,30 @@ import (
 	"strings"
 
 	"github.com/groupkit/groupkit/inspect/watch"
+	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
-// detectSubscriptionChanges finds members that changed their subscription while they were in the group.
-func detectSubscriptionChanges(h *history) []*finding {
+// detectSubscriptionChanges finds members that changed their subscription while they were in the group. It is
+// ordinary that a member adds the group's retry topics.
+func detectSubscriptionChanges(h *history, ordinary *finding) []*finding {
 	verdict := newFinding(SubscriptionChanged, Certain, h.advise(adviceSubscribeAlike))
 	involved := map[string]watch.MemberRef{}
 	for _, r := range h.rebalances {
 		membersBefore := byID(r.before)
 		seen := map[string]bool{}
+		changesRetries := false
 		for _, m := range r.after.Members {
 			previous, stayed := membersBefore[m.ID]
 			if !stayed || previous.Topics == nil || m.Topics == nil || slices.Equal(previous.Topics, m.Topics) {
 				continue
 			}
+			seen[m.ID] = true
+			if slices.Equal(sourceTopics(h.group, previous.Topics), sourceTopics(h.group, m.Topics)) {
+				changesRetries = true
+				continue
+			}
 			verdict.claim(r)
 			involved[m.ID] = m.MemberRef
-			seen[m.ID] = true
 			verdict.addEvidence(r.at, r.source, fmt.Sprintf("%s: %s now subscribes to %s instead of %s", generationOf(r), memberName(m.MemberRef), describeTopics(m.Topics), describeTopics(previous.Topics)))
 		}
 		for _, c := range r.causesOf("subscription") {
@@ -35,6 +42,9 @@ func detectSubscriptionChanges(h *history) []*finding {
 			involved[c.Member] = ref
 			verdict.addEvidence(r.at, SourceMember, fmt.Sprintf("%s: the leader reports that %s changed its subscription", generationOf(r), memberName(ref)))
 		}
+		if changesRetries {
+			ordinary.claim(r)
+		}
 	}
 	if len(involved) == 0 {
 		return nil
@@ -42,6 +52,14 @@ func detectSubscriptionChanges(h *history) []*finding {
 	verdict.Members = sortedRefs(involved)
 	verdict.Says = fmt.Sprintf("%s changed %s.", memberNames(verdict.Members), plural(len(involved), "its subscription", "their subscriptions"))
 	return []*finding{verdict}
+}
+
+// sourceTopics returns a subscription without the group's retry topics.
+func sourceTopics(group string, topics []string) []string {
+	return slices.DeleteFunc(slices.Clone(topics), func(topic string) bool {
+		_, isOwn := memberbytes.RetrySource(topic, group, topics)
+		return isOwn
+	})
 }
 
 func describeTopics(names []string) string {
