@@ -21,11 +21,12 @@ func (j *judge) remedies(losesQuorum bool) []string {
 }
 
 // absentFrom returns the absent replicas of the partitions with any of the findings. It skips the partitions that
-// were offline, because no replica catches up with those.
+// were offline, because no replica catches up with those, unless the steps bring them back.
 func (j *judge) absentFrom(wanted finding) (absent []int32) {
 	for i, found := range j.findings {
 		p := &j.s.partitions[i]
-		if found&wanted != 0 && p.fixed.Leader != NoLeader {
+		hasLeader := p.fixed.Leader != NoLeader || found&losesLastSpare != 0
+		if found&wanted != 0 && hasLeader {
 			absent = union(absent, j.s.absentReplicas(p))
 		}
 	}

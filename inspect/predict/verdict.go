@@ -52,7 +52,7 @@ func (v Verdict) String() string {
 	case Unsafe:
 		text = "UNSAFE: " + v.advice(". Otherwise ") + strings.Join(v.harms(), "; ")
 	default:
-		text = "UNKNOWN: " + v.advice(". Until then, ") + "harm cannot be ruled out"
+		text = "UNKNOWN: " + v.advice(". For now, ") + "harm cannot be ruled out"
 	}
 	if len(v.Unreplicated) > 0 {
 		text += ". Note: " + clause(v.Unreplicated, "with one replica would be offline meanwhile")
@@ -66,7 +66,7 @@ func (v Verdict) advice(suffix string) string {
 	case len(v.remedies) > 0:
 		return strings.Join(v.remedies, "; ") + suffix
 	case v.Safety == Unknown && len(v.Doubts) > 0:
-		return "resolve this first: " + v.Doubts[0] + suffix
+		return v.Doubts[0] + suffix
 	}
 	return ""
 }

@@ -238,11 +238,20 @@ func TestVerdictBeginsWithTheRemedy(t *testing.T) {
 		"too many voters":          {withThird(Voter{ID: 3}), Stop(1, 2), "UNSAFE: keep more of the quorum's voters up (nodes 1, 2, 3), or first add voters. "},
 		"the offsets' one replica": {threeRacks(dedicatedVoters, on(OffsetsTopic, 1, one, one)), Stop(1), "UNSAFE: replicate __consumer_offsets with kafka-reassign-partitions.sh, because some of its partitions are only on node 1. "},
 		"a stale replica returns":  {offline, Return(3), "UNSAFE: first bring back the last in-sync replica"},
-		"something was not read":   {unread, Stop(1), "UNKNOWN: resolve this first: broker 3 does not respond. "},
+		"something was not read":   {unread, Stop(1), "UNKNOWN: broker 3 does not respond. "},
 	} {
 		o, err := Run(test.cluster, test.step)
 		if got := o.Verdict.String(); err != nil || !strings.HasPrefix(got, test.want) {
 			t.Errorf("%s: got %v and %q, want it to begin with %q", name, err, got, test.want)
 		}
+	}
+}
+
+func TestVerdictDoesNotWaitForAReplicaThatAStepHasReturned(t *testing.T) {
+	c := threeRacks(dedicatedVoters, Partition{Topic: "a", Replicas: []int32{1, 3}, ISR: []int32{1}, Leader: 1, MinISR: 1})
+	c.Brokers[2] = Broker{ID: 3, Down: true, Fenced: true}
+	o, err := Run(c, Return(3), Stop(1))
+	if err != nil || o.Verdict.Safety != Safe {
+		t.Errorf("got %v and %q, want SAFE", err, o.Verdict)
 	}
 }
