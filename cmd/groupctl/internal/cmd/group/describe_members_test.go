@@ -76,13 +76,14 @@ func TestSeveralGroupsHaveAGroupColumn(t *testing.T) {
 
 func TestDescribeListsUnownedPartitions(t *testing.T) {
 	lag := &inspect.GroupLag{Partitions: []inspect.PartitionLag{
-		{Topic: "former", Lag: new(int64(9))},
-		{Topic: "new", Uncommitted: true},
+		{Topic: "former", Lag: new(int64(9)), Unsubscribed: true},
+		{Topic: "hidden"},
+		{Topic: "new", Uncommitted: true, Start: new(int64(3)), End: new(int64(10))},
 		{Topic: "orders", Partition: 0, Lag: new(int64(2000))},
 		{Topic: "orders", Partition: 1, Lag: new(int64(80))},
 		{Topic: "orders", Partition: 2, Lag: new(int64(5)), Member: new("a")},
 	}}
-	owner := inspect.Member{ID: "a", Topics: []string{"new", "orders"}, Assigned: []inspect.TopicPartitions{{Topic: "orders", Partitions: []int32{2}}}}
+	owner := inspect.Member{ID: "a", Topics: []string{"hidden", "new", "orders"}, Assigned: []inspect.TopicPartitions{{Topic: "orders", Partitions: []int32{2}}}}
 	for name, test := range map[string]struct {
 		kind, state string
 		members     []inspect.Member
@@ -100,7 +101,7 @@ func TestDescribeListsUnownedPartitions(t *testing.T) {
 			if err := output.WriteTable(&b, false, func(t *output.Table) { groupTables(t, groups, partitions) }); err != nil {
 				t.Fatal(err)
 			}
-			const table = "\n\nUNOWNED  PARTITIONS  LAG\nnew      0           0+\norders   0-1         2080\n\n"
+			const table = "\n\nUNOWNED  PARTITIONS  WAITING\nhidden   0           0+\nnew      0           7\norders   0-1         2080\n\n"
 			if got := b.String(); strings.Contains(got, table) != test.isListed || strings.Contains(got, "UNOWNED") != test.isListed {
 				t.Errorf("%s: want the table of unowned partitions = %t, got:\n%s", name, test.isListed, got)
 			}

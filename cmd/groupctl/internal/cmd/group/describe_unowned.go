@@ -15,10 +15,10 @@ func unownedTable(t *output.Table, row func(string, ...string), groups []inspect
 		for _, topic := range unownedIn(g) {
 			if first {
 				t.Gap()
-				row("GROUP", "UNOWNED", "PARTITIONS", "LAG")
+				row("GROUP", "UNOWNED", "PARTITIONS", "WAITING")
 				first = false
 			}
-			row(output.Name(g.Group), output.Name(topic.name), output.Ranges(topic.partitions), strconv.FormatInt(topic.lag, 10)+topic.lagSuffix)
+			row(output.Name(g.Group), output.Name(topic.name), output.Ranges(topic.partitions), strconv.FormatInt(topic.waiting, 10)+topic.suffix)
 		}
 	}
 }
@@ -27,23 +27,19 @@ func unownedTable(t *output.Table, row func(string, ...string), groups []inspect
 type unownedTopic struct {
 	name       string
 	partitions []int32
-	lag        int64
-	lagSuffix  string // "+" if the lag of a partition is unknown
+	waiting    int64  // the lag, or all records of a partition without a commit
+	suffix     string // "+" if that is unknown for a partition
 }
 
 // unownedIn returns nothing if the assignment is unknown or changing, or for a share group, whose partitions have no owners.
 func unownedIn(g inspect.Group) (topics []unownedTopic) {
-	isSettled := output.OptionalName(g.State) == "Stable" && !slices.ContainsFunc(g.Members, func(m inspect.Member) bool { return m.Assigned == nil })
+	lacksAssignment := slices.ContainsFunc(g.Members, func(m inspect.Member) bool { return m.Assigned == nil })
+	isSettled := output.OptionalName(g.State) == "Stable" && len(g.Members) > 0 && !lacksAssignment
 	if !isSettled || output.OptionalName(g.Type) == "share" || g.Lag == nil {
 		return nil
 	}
-	assigned := assignedTopics(g) // the broker does not report the topics that match a pattern
 	for _, p := range g.Lag.Partitions {
-		if p.Member != nil {
-			continue
-		}
-		subscribes := func(m inspect.Member) bool { return slices.Contains(m.Topics, p.Topic) }
-		if !slices.Contains(assigned, p.Topic) && !slices.ContainsFunc(g.Members, subscribes) {
+		if p.Member != nil || p.Unsubscribed {
 			continue
 		}
 		if len(topics) == 0 || topics[len(topics)-1].name != p.Topic {
@@ -51,10 +47,13 @@ func unownedIn(g inspect.Group) (topics []unownedTopic) {
 		}
 		topic := &topics[len(topics)-1]
 		topic.partitions = append(topic.partitions, p.Partition)
-		if p.Lag == nil {
-			topic.lagSuffix = "+"
-		} else {
-			topic.lag += *p.Lag
+		switch {
+		case p.Lag != nil:
+			topic.waiting += *p.Lag
+		case p.Uncommitted && p.Start != nil && p.End != nil:
+			topic.waiting += max(*p.End-*p.Start, 0)
+		default:
+			topic.suffix = "+"
 		}
 	}
 	return topics
