@@ -64,7 +64,7 @@ func groupctlLogsIn(t *testing.T, c *cluster.Cluster, authority *kafkatest.Autho
 		{"LOGIN", plainAs("offsetsRead"), "group explain workers --for 1s", 0, "READ on the topic __consumer_offsets"},
 		{"LOGIN", plainAs("group"), "group explain workers --for 1s", 5, `DESCRIBE on the group "workers"`},
 		{"LOGIN", plainAs(noRights), "group explain workers --for 1s", 1, `DESCRIBE on the group "workers"`},
-		{"TLS", byTLS, "impact --brokers-down 1,2,3", 4, "orders"},
+		{"TLS", byTLS, "impact --brokers-down 1,2,3 -o wide", 4, "orders"},
 		{"LOGIN", plainAs("configs"), "impact --brokers-down 1", 5, "DESCRIBE_CONFIGS"},
 		{"LOGIN", plainAs("clusterDescribe"), "impact --brokers-down 1", 5, "DESCRIBE on the cluster"},
 		{"BOTH", bySCRAM, "elect preferred orders", 0, "nothing was changed"},

@@ -48,6 +48,9 @@ type Session struct {
 	timeout   time.Duration
 	exitCode  int
 	warned    map[string]bool
+
+	maxProblems int // see LimitProblems
+
 	// seeds and clusterID identify the cluster in the audit line. clusterID is nil if it is unknown.
 	seeds     []string
 	clusterID *string
@@ -55,7 +58,7 @@ type Session struct {
 
 // New returns a session. Call [Session.AddFlags] before the command line is parsed.
 func New(env Environment) *Session {
-	s := &Session{Environment: env, settings: settings.New(env.Getenv), warned: map[string]bool{}}
+	s := &Session{Environment: env, settings: settings.New(env.Getenv), warned: map[string]bool{}, maxProblems: 20}
 	s.connector = connection.New(connection.Config{Dial: env.Dial, Getenv: env.Getenv, Stderr: env.Stderr, Settings: s.settings, Warn: s.Warn})
 	return s
 }

@@ -91,7 +91,8 @@ func loadTables(t *output.Table, load *inspect.OffsetsLoad) {
 	var partitions [][]string
 	for i, p := range load.Partitions {
 		isIdle := p.RecordsPerSecond != nil && *p.RecordsPerSecond == 0
-		if t.Wide() || i < busiestRows && !isIdle {
+		isBusy := i < busiestRows && !isIdle
+		if t.Wide() || isBusy {
 			partitions = append(partitions,
 				[]string{output.Number(&p.Partition), output.Number(p.Coordinator), rate(p.RecordsPerSecond), size(p.BytesPerSecond), size(p.LogBytes)})
 		}
