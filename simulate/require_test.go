@@ -303,19 +303,21 @@ func (g *requiringGroup) awaitHandled(from, to map[int32]int64, size string) {
 	})
 }
 
-// awaitOwned waits until the members own that many partitions of "t". If isStarved, the leader must report unassigned
+// awaitOwned waits until the members own that many partitions of "t". If isStarved, a ready leader must report unassigned
 // partitions, and otherwise no member may report anything.
 func (g *requiringGroup) awaitOwned(partitions int, isStarved bool) {
 	await(g.t, fmt.Sprintf("%d partitions are owned, and others are reported: %t", partitions, isStarved), func() (bool, string) {
-		owned := 0
+		owned, isReported := 0, false
 		var reports error
 		for _, p := range g.processes {
 			owned += len(slices.DeleteFunc(p.Partitions(), func(s member.PartitionStatus) bool { return s.Topic != "t" }))
-			reports = errors.Join(reports, p.Health().Err)
+			health := p.Health()
+			reports = errors.Join(reports, health.Err)
+			isReported = isReported || health.Ready() && strings.Contains(fmt.Sprint(health.Err), "cannot assign")
 		}
 		isAsWanted := reports == nil
 		if isStarved {
-			isAsWanted = strings.Contains(fmt.Sprint(reports), "cannot assign")
+			isAsWanted = isReported
 		}
 		return owned == partitions && isAsWanted, fmt.Sprint(owned, " and ", reports)
 	})

@@ -237,7 +237,10 @@ func TestRequireAdoptsRetriesAfterTheirDelayIsRemoved(t *testing.T) {
 	t.Parallel()
 	g := newHalvedGroup(t)
 	g.isDown.Store(true)
-	former := g.start("*", withDelay(5*time.Second))
+	former := g.start("*", func(cfg *member.Config) {
+		withDelay(5 * time.Second)(cfg)
+		cfg.OnFailure = func(context.Context, member.Failure) member.Decision { return member.Retry } // if a retry is due before all have moved
+	})
 	g.awaitHealth(former, "the retry topic is assigned", func(h member.Health) bool { return h.Owned == 4 && h.Ready() })
 	harness.ProduceValues(t, g.kafka, g.topic, "job", 10)
 	harness.Eventually(t, "the records have moved", func() (bool, string) {
