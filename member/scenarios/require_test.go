@@ -286,19 +286,58 @@ func TestRequireAdoptsRetriesAfterTheDelaysAreRemoved(t *testing.T) {
 	})
 }
 
-func TestRequireAdoptsRetriesThatNeverHadAnOwner(t *testing.T) {
+func TestRequireLeavesDiscardedRetriesAlone(t *testing.T) {
 	slowtest.SkipIfShort(t)
 	withSplitGroup(t, func(t *testing.T, g *splitGroup) {
-		former := g.start(g.config("even", time.Minute))
-		former.SetAnnounce(false) // so that it writes to the unassigned topic
-		time.Sleep(10 * time.Second)
+		former := g.start(g.config("any", time.Minute))
 		g.isDown.Store(true)
 		g.produce(0)
 		time.Sleep(10 * time.Second)
 		g.stop(former)
 		g.isDown.Store(false)
-		g.start(g.config("any"))
+		m := g.start(g.config("any"))
+		var retries kadm.TopicsSet
+		retries.Add("in-g-retry-60000", 0, 1)
+		if _, err := kadm.NewClient(m.Client()).DeleteOffsets(t.Context(), "g", retries); err != nil {
+			t.Fatal(err)
+		}
 		time.Sleep(4 * time.Minute)
+		g.wantSaved(0)
+	})
+}
+
+func TestRequireAdoptsTheRetriesOfACanaryWithAnotherDelay(t *testing.T) {
+	slowtest.SkipIfShort(t)
+	withSplitGroup(t, func(t *testing.T, g *splitGroup) {
+		g.start(g.config("even", time.Second)) // it keeps partition 0, and so finds the retries
+		unrestricted := g.start(g.config("any", time.Second))
+		if err := unrestricted.SetTraits(member.Traits{Labels: map[string]string{"kind": "any"}, Draining: true}); err != nil {
+			t.Fatal(err)
+		}
+		canary := g.start(g.config("any", time.Minute))
+		time.Sleep(20 * time.Second)
+		g.isDown.Store(true)
+		g.produce(1)
+		time.Sleep(10 * time.Second)
+		g.wantRecords("in-g-retry-60000", 3)
+		g.stop(canary)
+		g.isDown.Store(false)
+		time.Sleep(4 * time.Minute)
+		g.wantSaved(3)
+	})
+}
+
+func TestRequireAssignsADefaultRetryTopicUnderALeaderWithAShorterSuffix(t *testing.T) {
+	withSplitGroup(t, func(t *testing.T, g *splitGroup) {
+		leader := g.config("none", time.Minute)
+		leader.RetrySuffix = "-retry"
+		g.start(leader)
+		g.start(g.config("any", time.Minute))
+		g.isDown.Store(true)
+		g.produce(0)
+		time.Sleep(10 * time.Second)
+		g.isDown.Store(false)
+		time.Sleep(55 * time.Second)
 		g.wantSaved(3)
 	})
 }

@@ -111,30 +111,20 @@ func (w *Writer) setProblems(problems map[string]error) {
 func (w *Writer) consumeFormerTopics(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, w.settings.Session)
 	defer cancel()
-	former, err := w.listTopics(ctx, func(name string) bool { return w.cfg.Lookup(name) != nil })
-	for _, topic := range former {
-		w.mu.Lock()
-		w.former = append(w.former, topic)
-		w.mu.Unlock()
-		w.client.AddConsumeTopics(topic)
-	}
-	return err == nil
-}
-
-// listTopics returns the cluster's topics that match, except those in Config.Topics. It returns nil only with an error.
-func (w *Writer) listTopics(ctx context.Context, matches func(name string) bool) ([]string, error) {
-	resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, w.client)
+	resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, w.client) // all topics
 	if err != nil {
-		return nil, err
+		return false
 	}
-	names := []string{}
 	for _, topic := range resp.Topics {
-		exists := topic.Topic != nil && topic.ErrorCode == 0
-		if exists && !slices.Contains(w.cfg.Topics, *topic.Topic) && matches(*topic.Topic) {
-			names = append(names, *topic.Topic)
+		if topic.Topic == nil || topic.ErrorCode != 0 || slices.Contains(w.cfg.Topics, *topic.Topic) || w.cfg.Lookup(*topic.Topic) == nil {
+			continue
 		}
+		w.mu.Lock()
+		w.former = append(w.former, *topic.Topic)
+		w.mu.Unlock()
+		w.client.AddConsumeTopics(*topic.Topic)
 	}
-	return names, nil
+	return true
 }
 
 // A topicCheck is the result of createTopics.
