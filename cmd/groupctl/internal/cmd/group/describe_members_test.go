@@ -89,11 +89,12 @@ func TestDescribeListsUnownedPartitions(t *testing.T) {
 		members     []inspect.Member
 		isListed    bool
 	}{
-		"stable":                   {"classic", "Stable", []inspect.Member{owner}, true},
-		"rebalancing":              {"consumer", "Reconciling", []inspect.Member{owner}, false},
-		"empty":                    {"classic", "Empty", nil, false},
-		"a share group":            {"share", "Stable", []inspect.Member{owner}, false},
-		"an assignment is unknown": {"classic", "Stable", []inspect.Member{owner, {ID: "b"}}, false},
+		"stable":                    {"classic", "Stable", []inspect.Member{owner}, true},
+		"rebalancing":               {"consumer", "Reconciling", []inspect.Member{owner}, false},
+		"empty":                     {"classic", "Empty", nil, false},
+		"a pattern matches nothing": {"consumer", "Stable", []inspect.Member{{ID: "a", Assigned: []inspect.TopicPartitions{}}}, false},
+		"a share group":             {"share", "Stable", []inspect.Member{owner}, false},
+		"an assignment is unknown":  {"classic", "Stable", []inspect.Member{owner, {ID: "b"}}, false},
 	} {
 		for _, partitions := range []bool{false, true} {
 			var b strings.Builder

@@ -34,7 +34,8 @@ type unownedTopic struct {
 // unownedIn returns nothing if the assignment is unknown or changing, or for a share group, whose partitions have no owners.
 func unownedIn(g inspect.Group) (topics []unownedTopic) {
 	lacksAssignment := slices.ContainsFunc(g.Members, func(m inspect.Member) bool { return m.Assigned == nil })
-	isSettled := output.OptionalName(g.State) == "Stable" && len(g.Members) > 0 && !lacksAssignment
+	hasTopics := slices.ContainsFunc(g.Members, func(m inspect.Member) bool { return len(m.Topics) > 0 || len(m.Assigned) > 0 })
+	isSettled := output.OptionalName(g.State) == "Stable" && hasTopics && !lacksAssignment
 	if !isSettled || output.OptionalName(g.Type) == "share" || g.Lag == nil {
 		return nil
 	}
