@@ -56,7 +56,7 @@
 // # Order of the verdicts
 //
 // An ongoing fault precedes faults that ended over a minute ago. If records wait in [UnownedPartitions], only
-// [BrokerFault] precedes that verdict.
+// [BrokerFault] precedes that verdict, unless it is merely [Possible].
 //
 // If a partition is stalled and its owners keep crashing or being evicted, [Stalled] precedes
 // [LeavesRepeatedly], [SlowToRejoin], [SessionExpired], [RollingRestart], [FallingBehind] and
