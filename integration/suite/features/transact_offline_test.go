@@ -14,9 +14,9 @@ import (
 )
 
 // Kafka skips the abort marker of a partition without a leader (apparently KAFKA-20734), so the next commit of the same
-// producer ID also covers the aborted output. This test reports whether the documented limit of exactly-once still
-// exists, and fails for neither outcome. It uses plain kgo, because no client can prevent it.
-func TestAnAbortWhileTheOutputIsOfflineIsReported(t *testing.T) {
+// producer ID also covers the aborted output. This test passes while that documented limit of exactly-once
+// exists, and is listed as skipped once Kafka has fixed it. It uses plain kgo, because no client can prevent it.
+func TestKafkaStillShowsOutputThatWasAbortedOffline(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	const offline = 3
@@ -69,9 +69,7 @@ func TestAnAbortWhileTheOutputIsOfflineIsReported(t *testing.T) {
 	reader := harness.NewClient(t, c, kgo.ConsumeTopics(output), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	fetches := reader.PollRecords(ctx, 1)
 	must(fetches.Err())
-	if first := string(fetches.Records()[0].Value); first == "aborted" {
-		t.Log("as documented, this version of Kafka shows the aborted output")
-	} else {
-		t.Log("THIS VERSION OF KAFKA HIDES THE ABORTED OUTPUT: name it in the limits of README.md, docs/library/exactly-once.md and package transact")
+	if first := string(fetches.Records()[0].Value); first != "aborted" {
+		t.Skip("this version of Kafka hides the aborted output: name it in the limits of README.md, docs/library/exactly-once.md and package transact")
 	}
 }
