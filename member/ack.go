@@ -15,8 +15,6 @@ import (
 //	pipeline.Send(ack.Context(), records, ack.Done)
 //	return nil
 //
-// To write records in batches, [Sink] is simpler.
-//
 // The Ack covers the records that the handler has not marked with [Progress].
 // If ctx comes from [Each], and Each runs over the delivered batch, it covers
 // only the current record. If there are several Acks for a record, all must

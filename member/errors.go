@@ -34,8 +34,8 @@ var (
 	// ErrLeaderless means that a member using the KIP-848 protocol joined. The
 	// group switched to server-side assignment, and so has no leader. If the
 	// leader rejoins before it has learned of the switch, the error is
-	// [ErrSuperseded] instead. [Health.Err] wraps it if Lead has run nowhere for a
-	// minute, or all protocols use assign.Require.
+	// [ErrSuperseded] instead. In such a group, [Health.Err] wraps it if Lead has
+	// run nowhere for a minute, or all protocols use assign.Require.
 	ErrLeaderless = classic.ErrLeaderless
 
 	// ErrLeaseExpired means that the coordinator has not acknowledged a heartbeat

@@ -86,7 +86,8 @@ const (
 // An OutOfRangeAction selects what happens when the group's next offset is outside
 // the log. Either retention deleted records before they were handled, or the offset
 // is past the log end offset, for example after offsets or the topic were restored
-// from a backup. EventOutOfRange is emitted with either action, within a minute.
+// from a backup. EventOutOfRange is emitted with either action, within a minute,
+// but not before Run is called.
 type OutOfRangeAction int
 
 const (

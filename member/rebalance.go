@@ -7,8 +7,8 @@ import (
 )
 
 // A Rebalance is the argument of [HooksConfig.OnPlan]. It describes one rebalance:
-// the group, and the plan that the assignor proposes. It is a deep copy, which
-// OnPlan may modify or keep. Only the plan that OnPlan returns has an effect.
+// the group, and the plan that the assignor proposes. Only the plan that OnPlan
+// returns has an effect.
 type Rebalance struct {
 	Group      string // the group ID
 	Generation int32  // the generation that the plan is for
@@ -38,7 +38,7 @@ type Rebalance struct {
 	Isolated []string
 
 	// Proposed is the plan that the assignor returned, and Stats describes its
-	// balance and moves. OnPlan may modify Proposed in place and return it.
+	// balance and moves.
 	Proposed assign.Plan
 	Stats    assign.Stats
 
