@@ -237,7 +237,7 @@ func kafkaListsGroups(ctx context.Context, c *cluster.Cluster, listener, config 
 	ctx, cancel := context.WithTimeout(ctx, harness.Patience)
 	defer cancel()
 	return c.Exec(ctx, 1, "sh", "-c", `KAFKA_PASSWORD=secret exec java -Xmx64m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp '/opt/kafka/libs/*' \
-		org.apache.kafka.tools.consumer.group.ConsumerGroupCommand --bootstrap-server "$1" --command-config "$2" --list`,
+		org.apache.kafka.tools.consumer.group.ConsumerGroupCommand --bootstrap-server "$1" --command-config "$2" --timeout 60000 --list`,
 		"sh", strings.Join(c.ListenerSeeds(listener), ","), config)
 }
 
