@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -96,7 +97,14 @@ type membership struct {
 
 // join starts a member with the given name.
 func (e *Engine) join(g *consumerGroup, name string) error {
-	p := &participant{name: name, host: &host{dial: e.dial}, condition: Up, done: make(chan struct{})}
+	// New starts joining at once, but the group must list a member before that member can be elected.
+	listed := make(chan struct{})
+	defer close(listed)
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		<-listed
+		return e.dial(ctx, network, address)
+	}
+	p := &participant{name: name, host: &host{dial: dial}, condition: Up, done: make(chan struct{})}
 	e.mu.Lock()
 	groupName, chosen := g.name, g.assignor
 	e.mu.Unlock()
