@@ -112,7 +112,7 @@ const (
 	//
 	//   - The coordinator has not returned the committed offset, for example
 	//     because an open transaction is committing offsets for the group.
-	//   - A start at a time waits for the partition's leader.
+	//   - The start offset is a timestamp, and no leader has resolved it.
 	//   - The function set with kgo.AdjustFetchOffsetsFn has not returned.
 	//   - With [Member.RunPartitions], the open function or
 	//     [PartitionHandler.Start] fails, has not called [Progress] for a minute,
