@@ -146,7 +146,7 @@ func (c gridCell) peers() []gridSide {
 //   - Member.Produce copies its output, checks the lease and tracks the acknowledgement in each call. Its latency
 //     includes kgo.ProducerLinger, which the peers skip by flushing.
 //   - A live sink flushes about ten times in a round, so one flush more or less changes its throughput by a tenth.
-//   - A latency ratio whose interval spans more than a factor of two is unreliable, and the manual omits it.
+//   - A latency ratio whose interval spans more than a factor of two is unreliable, and the manual says so.
 func BenchmarkGrid(b *testing.B) {
 	if job := os.Getenv(gridJobVariable); job != "" {
 		gridChildMain(job)
