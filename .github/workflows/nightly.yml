@@ -16,7 +16,7 @@ jobs:
   full:
     name: Full test suite
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 240
     steps:
       - uses: actions/checkout@v7
         with:
