@@ -12,6 +12,7 @@ echo "checkout uses franz-go $(franz_go .)"
 echo "$1 uses franz-go $(franz_go "$release")"
 mkdir -p "$release/$package"
 cp "$package"/*.go "$release/$package"
+cp -r internal/testutil/slowtest "$release/internal/testutil" # the tests import it, and the release may lack it
 go -C "$release" test -c -vet=off -tags synctests -o release.test "./$package"
 GOGC=400 go test -tags synctests -v -count 1 -cpu 1 -timeout 2h -run TestCompare "./$package" \
   -release "$release/release.test" -seed "${2:-1}" -seeds "${3:-200}"
