@@ -15,6 +15,7 @@ import (
 )
 
 func TestRacksFirstIsOptimal(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for r := range randomtest.Cases(t, 1000) {
 		g := tinyGroup(r)
 		b := assign.Balanced{RacksFirst: true, IgnoreTopics: chance(r, 2), FollowerFetching: chance(r, 2)}
@@ -75,6 +76,7 @@ func TestRacksFirstIsAsLocalAsFranzGo(t *testing.T) {
 }
 
 func TestRacksFirstIsNoWorseThanBalanced(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for r := range randomtest.Cases(t, 500) {
 		g := randomFleet(r)
 		constrain(r, g)

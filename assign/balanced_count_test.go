@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // evenness returns the objective of balanceCounts, compared lexicographically; lower is better.
@@ -150,6 +151,7 @@ func hasRoom(kinds []kind, room []int32) bool {
 }
 
 func TestBalanceCountsIsOptimal(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for r := range randomtest.Cases(t, 1500) {
 		kinds, members := randomKinds(r, r.IntN(2) == 0)
 		var room []int32

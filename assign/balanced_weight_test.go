@@ -8,11 +8,13 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // Compares the moved weight with the minimum needed to get within the tolerance, and with an
 // assignment from scratch.
 func TestMovedWeightIsNearMinimum(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for r := range randomtest.Cases(t, 3) {
 		uniform := func() float64 { return 1 + 99*r.Float64() }
 		lag := func() float64 { return math.Round(math.Exp(4 + r.NormFloat64())) }

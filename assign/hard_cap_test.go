@@ -7,6 +7,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/assign/assigntest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // newHardCap returns the assignor that docs/library/assignors.md shows.
@@ -39,6 +40,7 @@ func newHardCap() assign.Assignor {
 }
 
 func TestHardCapKeepsTheContract(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	assigntest.Check(t, newHardCap(), assigntest.EachMember(func(r *rand.Rand, m *assign.Member) { m.MaxPartitions = r.Int32N(5) }))
 }
 

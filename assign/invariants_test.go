@@ -11,6 +11,7 @@ import (
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/assign/assigntest"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // guarantees describes the properties that an assignor has in addition to validity.
@@ -50,6 +51,7 @@ func everyAssignor() []guarantees {
 }
 
 func TestAssignorContract(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, a := range everyAssignor() {
 		t.Run(a.Name(), func(t *testing.T) {
 			options := []assigntest.Option{

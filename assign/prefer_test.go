@@ -37,6 +37,7 @@ func randomRule(seed uint64) func(assign.Candidate) bool {
 }
 
 func TestPreferIsOptimalForRandomRules(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for r := range randomtest.Cases(t, 2000) {
 		g := tinyGroup(r)
 		constrain(r, g)
@@ -73,6 +74,7 @@ func TestPreferWithoutRestrictionIsBalanced(t *testing.T) {
 }
 
 func TestPreferFollowsTheContractWithOtherOptions(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for r := range randomtest.Cases(t, 6) {
 		b := assign.Prefer("random", randomRule(r.Uint64()))
 		b.RacksFirst = chance(r, 2)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // withWeights returns a copy of g in which each weight is multiplied by a random factor from low to high.
@@ -53,6 +54,7 @@ func movesUnderNoise(t *testing.T, seed uint64, a assign.Assignor, g assign.Grou
 }
 
 func TestPreferMovesNoMoreUnderNoiseThanBalanced(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	var ruled, usual int
 	for r := range randomtest.Cases(t, 60) {
 		members := 3 + r.IntN(10)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // damaged returns a copy of the plan with up to two random mutations.
@@ -89,6 +90,7 @@ func takesOwned(g assign.Group, plan assign.Plan) bool {
 
 // A reused Review must agree with the standalone functions, and must not modify the plans.
 func TestReview(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	valid, broken := 0, 0
 	for r := range randomtest.Cases(t, 400) {
 		g := randomGroup(r)

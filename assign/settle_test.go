@@ -9,6 +9,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 func TestSettle(t *testing.T) {
@@ -76,6 +77,7 @@ func TestSettleFails(t *testing.T) {
 }
 
 func TestSettleReachesTheTarget(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for r := range randomtest.Cases(t, 200) {
 		g := randomGroup(r)
 		for _, a := range everyAssignor() {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // Uses the examples from the Javadoc of Kafka's RangeAssignor, RoundRobinAssignor and
@@ -83,6 +84,7 @@ func TestStickyOfRandomGroups(t *testing.T) {
 
 // A draining member's partitions are distributed as if it had left.
 func TestStickySkipsDrainingMembers(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for r := range randomtest.Cases(t, 1000) {
 		g := randomGroup(r)
 		for i := range g.Members {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 func TestMeasure(t *testing.T) {
@@ -71,6 +72,7 @@ func TestMeasureStaysFinite(t *testing.T) {
 
 // Compares with a naive per-partition implementation.
 func TestMeasureOfRandomPlans(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for r := range randomtest.Cases(t, 500) {
 		g := randomGroup(r)
 		for i := range g.Members {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // kgoSticky assigns g with franz-go's sticky balancer, after resolving conflicting claims.
@@ -106,6 +107,7 @@ func kgoPlan(t testing.TB, g assign.Group, balancer *kgo.ConsumerBalancer) assig
 // franz-go's sticky balancer is optimal in both balance and moves, so the results must be equal in
 // both.
 func TestStickyMatchesFranzGo(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	objective := func(g assign.Group, plan assign.Plan) string {
 		var counts []int
 		for _, id := range plan.Assignment.Members() {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/assign/assigntest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 type recorder struct {
@@ -230,6 +231,7 @@ func TestCheckNamesUnmetForADrainingMember(t *testing.T) {
 }
 
 func TestCheckElectsOneLeader(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	assigntest.Check(t, assign.New("led", func(g assign.Group) (assign.Plan, error) {
 		leaders := 0
 		for _, m := range g.Members {

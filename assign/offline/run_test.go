@@ -16,6 +16,7 @@ import (
 	"testing/iotest"
 
 	"github.com/groupkit/groupkit/internal/testutil/goldentest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // measured matches fields that vary between runs or are tested in package assign.
@@ -81,6 +82,7 @@ func TestRunStreamsResults(t *testing.T) {
 }
 
 func TestRunAcceptsLongLines(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	l := lines{r: bufio.NewReader(io.LimitReader(zeros{}, 65<<20)), max: MaxLine}
 	if line, err := l.next(); err != nil || len(line) != 65<<20 {
 		t.Errorf("got %d bytes, %v; want 65 MiB", len(line), err)

@@ -10,10 +10,12 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // Validates results against the original group after a full JSON round trip.
 func TestResultsOfRandomProblemsAreValid(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for r := range randomtest.Cases(t, 150) {
 		p := randomProblem(r)
 		p.ID = "random"

@@ -16,9 +16,11 @@ import (
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 func TestDemo(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		// The demo must ignore the bootstrap server in the environment.
 		getenv := func(name string) string {
@@ -81,6 +83,7 @@ func (w *triggerWriter) Write(p []byte) (int, error) {
 }
 
 func TestDemoEndsEarly(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, test := range map[string]struct {
 		writeErr error
 		want     string

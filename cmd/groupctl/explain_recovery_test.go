@@ -16,10 +16,12 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 )
 
 func TestExplainAccountsForFallbackRetries(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		recovery := time.Now().Add(time.Minute)
 		ring := assign.New("ring", func(g assign.Group) (assign.Plan, error) {

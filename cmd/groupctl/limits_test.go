@@ -13,6 +13,7 @@ import (
 
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // produceAndCommit writes records to a partition of "orders", and commits an offset there.
@@ -32,6 +33,7 @@ func produceAndCommit(t *testing.T, fake cluster, group string, partition int32,
 }
 
 func TestExitCodesOfLimits(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t)
 		produceAndCommit(t, fake, "stopped", 0, 10, 3)

@@ -24,6 +24,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/live"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -141,6 +142,7 @@ func planJSON(t *testing.T, fake cluster, args ...string) (planned, offline.Prob
 }
 
 func TestPlanOfALiveGroup(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	t.Run("unchanged", func(t *testing.T) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
 			fake := newCluster(t)

@@ -15,6 +15,7 @@ import (
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 func TestManNeedsADirectory(t *testing.T) {
@@ -24,6 +25,7 @@ func TestManNeedsADirectory(t *testing.T) {
 }
 
 func TestUsage(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, test := range []struct {
 		args     string
 		wantText string

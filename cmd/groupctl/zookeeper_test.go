@@ -14,6 +14,7 @@ import (
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // A zooKeeperCluster has the group g with lag in the topic orders.
@@ -141,6 +142,7 @@ func TestZooKeeperOutageKeepsTheExitCodesOfLagChecks(t *testing.T) {
 }
 
 func TestSkipTopicConfigsAsASetting(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	profiles := files(t, map[string]string{"profiles": "[cron]\nskip-topic-configs = true\n"}) + "/profiles"
 	for name, value := range map[string]string{"GROUPCTL_PROFILE": "cron", "GROUPCTL_SKIP_TOPIC_CONFIGS": "true"} {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {

@@ -179,6 +179,7 @@ func TestResetLive(t *testing.T) {
 }
 
 func TestResetLiveRejectsUnpausableGroups(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, c := range map[string]struct {
 		cfg  member.Config
 		join []kgo.Opt
@@ -285,6 +286,7 @@ func TestResetLiveChangesNothingIfSaveFails(t *testing.T) {
 
 // The second reset starts at each phase of the first, with a plan from before it.
 func TestOnlyOneConcurrentLiveResetSucceeds(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, delay := range []time.Duration{0, time.Millisecond, 300 * time.Millisecond, 700 * time.Millisecond} {
 		t.Run(delay.String(), func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 var start = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
@@ -295,6 +296,7 @@ func TestVerdicts(t *testing.T) {
 // For random observations, every rebalance is counted exactly once and every
 // verdict is complete.
 func TestRandomObservations(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for random := range randomtest.Cases(t, 700) {
 		pick := func() []watch.Member {
 			var members []watch.Member

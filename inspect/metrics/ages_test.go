@@ -13,6 +13,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect/metrics"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 func TestAgesDoNotDelayTheLag(t *testing.T) {
@@ -118,6 +119,7 @@ func TestAgesAreDroppedWhenTheLagRefutesThem(t *testing.T) {
 }
 
 func TestAgesOfManyGroupsInOnePartitionShareFetches(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		const groups = 70
 		fake := newFake(t)

@@ -309,6 +309,7 @@ func TestTheProgressOfReplaysAndTransactionsHasNoSeries(t *testing.T) {
 }
 
 func TestGroupsThatAreNotListedForAWhileStay(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t)
 		produce(t, fake, 5)

@@ -7,10 +7,12 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/metrics"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // The exporter starts during the outage, so it has never seen the affected group.
 func TestOfflineOffsetsAreExported(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, test := range []struct {
 		groups []string
 		want   float64

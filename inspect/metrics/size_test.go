@@ -12,6 +12,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/metrics"
 	"github.com/groupkit/groupkit/internal/testutil/growthtest"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // denyEnds makes ListOffsets fail with an authorization error for every user
@@ -38,6 +39,7 @@ func denyEnds(fake *kafkatest.Cluster) {
 }
 
 func TestTenTimesTheGroupsTakeTheExporterTenTimesTheWork(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, prepare := range map[string]func(*kafkatest.Cluster, int, *metrics.Options){
 		"all": func(*kafkatest.Cluster, int, *metrics.Options) {},
 		"unauthorized topics": func(fake *kafkatest.Cluster, _ int, _ *metrics.Options) {

@@ -5,11 +5,13 @@ import (
 	"testing"
 
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // The model registers and unfences each returning broker in one step.
 // Interleaving those steps must not produce a leader that it does not list.
 func TestRegisteringAndUnfencingInterleave(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for random := range randomtest.Cases(t, 1000) {
 		c := randomCluster(random)
 		for range 6 {

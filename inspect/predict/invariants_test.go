@@ -7,9 +7,11 @@ import (
 	"testing"
 
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 func TestInvariants(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for random := range randomtest.Cases(t, 1000) {
 		c := randomCluster(random)
 		for range 8 {

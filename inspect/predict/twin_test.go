@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // twin is a slow, set-based reference model of one partition, written to be
@@ -219,6 +220,7 @@ func permutations(ids []int32) [][]int32 {
 
 // Compares the model with twin after each random step.
 func TestModelMatchesReference(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	decided := map[Rule]int{}
 	for random := range randomtest.Cases(t, 1000) {
 		c := randomCluster(random)

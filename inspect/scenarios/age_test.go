@@ -18,6 +18,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/internal/testutil/greynet"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // writeTransaction produces one record in a transaction, which stays open unless end is given.
@@ -207,6 +208,7 @@ func TestAgesContinuePastManyAbortedRecords(t *testing.T) {
 }
 
 func TestAgesOfLargeBatchesShareFetchesWithinTheBudget(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, test := range map[string]struct{ partitions, batchBytes, minKnown, maxKnown, maxFetches int }{
 		"within the budget": {120, 50_000, 120, 120, 6},
 		"over the budget":   {80, 990_000, 64, 73, 30},

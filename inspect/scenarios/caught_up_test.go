@@ -17,6 +17,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // A backlog is a cluster whose topic "orders" has 10 records in partition 0, and none in partition 1.
@@ -93,6 +94,7 @@ func verdictOf(answer inspect.Answer[inspect.CatchUp], err error) string {
 }
 
 func TestCaughtUpJudgesAnyClientsCommits(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, c := range map[string]struct {
 		prepare func(*backlog) (during func())
 		want    string

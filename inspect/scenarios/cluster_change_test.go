@@ -12,6 +12,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/internal/changetest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // Whenever the cluster changes during a call, the answer is complete and was true at some moment of the call, or
@@ -61,6 +62,7 @@ func summarizeCoordinator(group string) changetest.Call {
 }
 
 func TestClusterChangeDuringCoordinators(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	const (
 		before  = "1, leader 1, epoch 1, agrees true"
 		offline = "-, leader -, epoch 2, agrees - COORDINATOR_NOT_AVAILABLE LEADER_NOT_AVAILABLE"
@@ -189,6 +191,7 @@ func summarizeLeaders(topics ...string) changetest.Call {
 
 // A page has two partitions, so both topics span two pages.
 func TestClusterChangeDuringPartitions(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	const unchanged = "a:001 b:22"
 	before := clusterState{Topics: topicLeaders{"a": {0, 0, 1}, "b": {2, 2}}}
 	withA := func(leaders ...int32) topicLeaders { return topicLeaders{"a": leaders, "b": {2, 2}} }

@@ -15,6 +15,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/explain"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // describeSubscriber makes the fake describe a stable group whose only member owns partitions of "orders".
@@ -65,6 +66,7 @@ func degradeOffsetsTopic(fake *kafkatest.Cluster, leader int32) {
 }
 
 func TestExplainChecksFromTheBottomUp(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	t.Parallel()
 	type cluster = *kafkatest.Cluster
 	coordinator := func(c cluster) int32 { return c.CoordinatorFor("workers") }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // duringOutage returns a cluster with the group "healthy".
@@ -42,6 +43,7 @@ func TestOfflineOffsetsMakeAListingPartial(t *testing.T) {
 }
 
 func TestOfflineOffsetsAffectOnlyTheirNamedGroups(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		partition := inspect.OffsetsPartition("lost", 50)
 		fake := duringOutage(t, kafkatest.OffsetsOutage{Replicas: map[int32][]int32{partition: {7}}, Groups: []string{"lost", "moving"}})

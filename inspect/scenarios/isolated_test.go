@@ -16,6 +16,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // clusterWithOrders returns a cluster whose topic "orders" has one partition on the given broker, and a function that
@@ -43,6 +44,7 @@ func clusterWithOrders(t *testing.T, brokers int, leader int32) (_ *kafkatest.Cl
 }
 
 func TestIsolatedBrokerIsOverruledAndNamed(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	calls := map[string]func(*testing.T, *kgo.Client) (got, want int64, warnings []inspect.Problem){
 		"leader": func(t *testing.T, client *kgo.Client) (int64, int64, []inspect.Problem) {
 			answer, err := inspect.New(client).Partitions(t.Context(), "orders")

@@ -14,6 +14,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // joinedMember returns a member that joined from the given generation, and whose assignment announces
@@ -44,6 +45,7 @@ func writeOldLog(t *testing.T, fake *kafkatest.Cluster) {
 }
 
 func TestLeaderOfAnOldGroup(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	const short = 7 * time.Second // enough for both ends of the log, but not for all of it
 	for name, test := range map[string]struct {
 		timeout                      time.Duration

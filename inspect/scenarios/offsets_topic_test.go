@@ -18,6 +18,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // entryPoints are the read-only calls that need the coordinator of "workers". Each reports whether it
@@ -57,6 +58,7 @@ func commitClaimed(t *testing.T, fake *kafkatest.Cluster) {
 }
 
 func TestOffsetsTopicIsNeverCreated(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	t.Parallel()
 	visible := kfake.SeedTopics(50, offsetsTopic)
 	for name, state := range map[string]struct {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 func TestPartitionsFollowALeaderAtOnce(t *testing.T) {
@@ -138,6 +139,7 @@ func TestPartitionsThatAreOffline(t *testing.T) {
 }
 
 func TestPartitionsOfABrokerWhosePagesDoNotEnd(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.NumBrokers(1))
 		pages := 0

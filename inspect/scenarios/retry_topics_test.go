@@ -14,6 +14,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // retryDelay is the delay of retryTopics.
@@ -48,6 +49,7 @@ func waitInRetryTopic(t *testing.T, topic string, readable bool) *kafkatest.Clus
 }
 
 func TestWatchReportsNoStallWhileARecordWaitsForItsRetry(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	t.Parallel()
 	for _, topic := range retryTopics {
 		t.Run(fmt.Sprintf("%s, readable %t", topic.name, topic.readable), func(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 var start = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
@@ -145,6 +146,7 @@ func (w *randomCluster) elections() int32 {
 // the events must reproduce the final state, and account for every election
 // unless ISRs shrank.
 func TestEventsAddUpToTheState(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	kinds := map[string]int{}
 	for random := range randomtest.Cases(t, 200) {
 		w := newRandomCluster(random)

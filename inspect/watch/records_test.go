@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // loggedGroup is a coordinator with one group and its log.
@@ -116,6 +117,7 @@ func (g *loggedGroup) read(d *Differ, from, limit int) ([]Event, int) {
 // The group rebalances at random between polls and log reads. Every generation
 // after the snapshot must be reported exactly once, and no earlier one.
 func TestLogReportsEachGenerationOnce(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	reported := 0
 	for random := range randomtest.Cases(t, 200) {
 		g := newLoggedGroup(random)

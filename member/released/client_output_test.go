@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -44,6 +45,7 @@ func TestClientOutputThatFailsAfterTheCallFailsItsInput(t *testing.T) {
 }
 
 func TestClientOutputThatFailsDuringTheCallFailsItsInput(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, with := range map[string]func(context.Context) context.Context{
 		"the handler's context": func(ctx context.Context) context.Context { return ctx },
 		"another context":       func(context.Context) context.Context { return context.Background() },

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -19,6 +20,7 @@ func countEvents(m *membertest.Member, kind member.EventKind) int {
 }
 
 func TestDeadLetterIsRetriedUntilItsTopicIsRepaired(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, cause := range []*kerr.Error{kerr.InvalidRecord, kerr.MessageTooLarge, kerr.TopicAuthorizationFailed} {
 		t.Run(cause.Message, func(t *testing.T) {
 			run(t, 1, func(w *world) {

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 	"github.com/groupkit/groupkit/member/transact"
@@ -37,6 +38,7 @@ func singly(handle member.Handler) member.Handler {
 }
 
 func TestInterruptedHandlerThatReturnsNilLosesNoRecord(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	marking := func(w *world) member.Handler { return w.stopsWithContextError(member.Progress) }
 	plain := func(w *world) member.Handler { return w.stopsWithContextError(noProgress) }
 	each := func(w *world) member.Handler { return singly(plain(w)) }

@@ -118,6 +118,7 @@ func TestOutageOfSomeKeysDelaysNoOthersInRandomCases(t *testing.T) {
 }
 
 func TestOutageOfABurstOfKeysStarvesNoLaterKey(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	run(t, 1, func(w *world) {
 		w.start(member.Config{Order: member.ByKey}, member.Each(func(ctx context.Context, r *kgo.Record) error {
 			if id(r) < 300 {

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 	"github.com/groupkit/groupkit/member/transact"
@@ -46,6 +47,7 @@ func hang(ctx context.Context) error {
 func keepFailing(context.Context) error { return errDown }
 
 func TestProbesOfABlockedMemberByDefault(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, handle := range map[string]func(context.Context) error{"hangs": hang, "fails": keepFailing} {
 		t.Run(name, func(t *testing.T) {
 			run(t, 1, func(w *world) {
@@ -62,6 +64,7 @@ func TestProbesOfABlockedMemberByDefault(t *testing.T) {
 }
 
 func TestProbesOfAReleaseThatHangsFromTheStart(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	run(t, 1, func(w *world) {
 		w.produce(10)
 		m := w.start(member.Config{}, func(ctx context.Context, _ []*kgo.Record) error { return hang(ctx) })
@@ -83,6 +86,7 @@ func TestProbesOfABrokenReleaseByDefault(t *testing.T) {
 }
 
 func TestProbesIgnoreAnOpenTransactionByDefault(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	run(t, 1, func(w *world) {
 		producer, err := kgo.NewClient(append(w.kafka.Client(), kgo.TransactionalID("p"), kgo.TransactionTimeout(14*time.Minute))...)
 		w.wantError(err, nil)
@@ -99,6 +103,7 @@ func TestProbesIgnoreAnOpenTransactionByDefault(t *testing.T) {
 }
 
 func TestProbesAfterStallTimeout(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	cfg := member.Config{StallTimeout: 10 * time.Second}
 	rejectWrites := func(w *world) {
 		w.kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: "out", Err: kerr.NotEnoughReplicas, Count: -1})

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -37,6 +38,7 @@ func TestReadinessReturnsAfterTheFailingPartitionHasMoved(t *testing.T) {
 }
 
 func TestReadinessIsWithheldFromABrokenReleaseUnderTraffic(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	run(t, 2, func(w *world) {
 		m := w.start(production, func(context.Context, []*kgo.Record) error { return errInvalid })
 		for range 4 {

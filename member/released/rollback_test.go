@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -178,6 +179,7 @@ func TestRollbackOrNotAPartitionHandlerAppliesEachRecordOnce(t *testing.T) {
 
 // After a hundred times as much work as the restart has cost, the calls grow again.
 func TestRollbackShortensThePartitionHandlersCallsOnlyForAWhile(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	run(t, 1, func(w *world) {
 		w.produce(1500)
 		m := w.kafka.StartPartitions(subscribed(member.Config{}), func(context.Context, member.Partition) (member.PartitionHandler, error) {
@@ -241,6 +243,7 @@ func (h slowHandler) Start(context.Context, member.FencingToken) (int64, error) 
 
 // The work takes 11 s, or 110 s with one record per call.
 func TestRollbackInAnOutageSlowsAPartitionHandlerOnlyBriefly(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	run(t, 1, func(w *world) {
 		w.produce(5000)
 		handle := w.withCheckpoint(20*time.Millisecond, w.saveEach(2*time.Millisecond, 20))

@@ -47,6 +47,7 @@ func TestShrinkingLetsACheapWrapperRepeatUnderTwoPercent(t *testing.T) {
 
 // One record per call would take 110 s.
 func TestShrinkingLeavesATransactionItsBatches(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, c := range map[string]struct {
 		bad   []int
 		calls int
@@ -96,6 +97,7 @@ func TestShrinkingPassesASizeLimit(t *testing.T) {
 }
 
 func TestShrinkingPassesASizeLimitWithEndlessAttempts(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	run(t, 1, func(w *world) {
 		w.produce(3000)
 		w.start(member.Config{Attempts: math.MaxInt}, func(ctx context.Context, records []*kgo.Record) error {
@@ -111,6 +113,7 @@ func TestShrinkingPassesASizeLimitWithEndlessAttempts(t *testing.T) {
 
 // The store permits one request per second, and so only those in step with the backoff.
 func TestShrinkingPassesASizeLimitBehindARateLimit(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, backoff := range []time.Duration{100, 200, 250, 500} {
 		run(t, 1, func(w *world) {
 			w.produce(1000)
@@ -133,6 +136,7 @@ func TestShrinkingPassesASizeLimitBehindARateLimit(t *testing.T) {
 
 // After it has rejected a batch, the store fails any write for 20 ms.
 func TestShrinkingBlamesNoRecordForTheAftermathOfABatch(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, c := range map[string]struct {
 		style string
 		cfg   member.Config
@@ -180,6 +184,7 @@ func TestShrinkingPassesRareTransientErrors(t *testing.T) {
 
 // Each second allows for one write, so smaller calls would never finish.
 func TestShrinkingSparesABatchUnderARateLimit(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, style := range batchStyles {
 		for mark, limited := range map[string]error{"unmarked": errDown, "Unavailable": member.Unavailable(errDown)} {
 			t.Run(name+","+mark, func(t *testing.T) {
@@ -202,6 +207,7 @@ func TestShrinkingSparesABatchUnderARateLimit(t *testing.T) {
 }
 
 func TestShrinkingSparesABatchThatIsUnavailableOrHasAttemptsLeft(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, c := range map[string]struct {
 		attempts int
 		err      error
@@ -225,6 +231,7 @@ func TestShrinkingSparesABatchThatIsUnavailableOrHasAttemptsLeft(t *testing.T) {
 
 // The lookup becomes four times slower, and leaves no time for the first record of Each.
 func TestShrinkingPassesATimeoutBeforeEach(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, passesOn := range map[string]bool{"the wrapper fails": false, "Each fails": true} {
 		t.Run(name, func(t *testing.T) {
 			run(t, 1, func(w *world) {

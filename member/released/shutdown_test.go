@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -34,6 +35,7 @@ func TestShutdownDuringABacklogIsQuickAndRepeatsNothing(t *testing.T) {
 }
 
 func TestShutdownInARollingDeployKeepsUpAndRepeatsNothing(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, handler := range stoppable {
 		t.Run(name, func(t *testing.T) {
 			run(t, 4, func(w *world) {

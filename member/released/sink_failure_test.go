@@ -51,6 +51,7 @@ func TestSinkWithRetryTopicsKeepsUp(t *testing.T) {
 }
 
 func TestSinkDeadLettersARunOfBadRowsAtTheFirstStepOfItsBackoff(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	run(t, 12, func(w *world) {
 		w.produce(3000)
 		w.start(deciding(member.DeadLetter), w.sink(member.SinkConfig{}, new(counter), rejectRows(func(id int) bool { return id >= 1000 && id < 1240 })))
@@ -78,6 +79,7 @@ func TestSinkKeepsHealthyPartitionsGoing(t *testing.T) {
 
 // Two writes per second, in bursts of five, allow for the 60 batches in 28 s.
 func TestSinkClearsABacklogUnderARateLimit(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, refusal := range []error{errDown, member.Unavailable(errDown)} {
 		run(t, 6, func(w *world) {
 			w.produce(6000)

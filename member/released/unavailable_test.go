@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -32,6 +33,7 @@ var writeStyles = map[string]func(write member.Handler) member.Handler{
 }
 
 func TestUnavailableIsWaitedOutVisibly(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	marked := []error{member.Unavailable(errDown), member.Permanent(member.Unavailable(errDown)), member.Unavailable(member.Permanent(errDown))}
 	for name, style := range writeStyles {
 		t.Run(name, func(t *testing.T) {
@@ -72,6 +74,7 @@ func TestUnavailableIsWaitedOutVisibly(t *testing.T) {
 }
 
 func TestUnavailableDelaysNoRevocationOrShutdown(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, style := range writeStyles {
 		t.Run(name, func(t *testing.T) {
 			run(t, 2, func(w *world) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -65,6 +66,7 @@ func TestUnownedOutputNeverFailsPermanently(t *testing.T) {
 }
 
 func TestUnownedOutputOfTwelveBusyPartitionsDeadLettersNoGoodRecord(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	run(t, 12, func(w *world) {
 		const bad = 300
 		w.produce(600)

@@ -22,6 +22,7 @@ func (w *world) withCheckpoint(d time.Duration, next member.Handler) member.Hand
 }
 
 func TestWrapperCostDoesNotMakeAPartitionHandlerFallBehind(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	run(t, 1, func(w *world) {
 		w.startPartitions(member.Config{}, w.withCheckpoint(500*time.Millisecond, w.saveEach(10*time.Millisecond)))
 		w.traffic(70, 2*time.Minute)
@@ -87,6 +88,7 @@ func TestWrapperCostPerRecordCausesNoStall(t *testing.T) {
 
 // Every other thousand records take four times as long.
 func TestWrapperCostBlamesNoRecordForASlowdown(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	run(t, 1, func(w *world) {
 		w.produce(10_000)
 		each := member.Each(func(ctx context.Context, r *kgo.Record) error {
@@ -104,6 +106,7 @@ func TestWrapperCostBlamesNoRecordForASlowdown(t *testing.T) {
 
 // The wrapper refreshes a summary for each tenant in the call. Short calls would handle 33 records per second.
 func TestWrapperCostPerTenantKeepsUp(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	run(t, 1, func(w *world) {
 		w.start(member.Config{}, func(ctx context.Context, records []*kgo.Record) error {
 			tenants := min(len(records), 20)

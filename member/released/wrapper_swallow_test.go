@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -37,6 +38,7 @@ func inChunks(size int, next member.Handler) member.Handler {
 
 // The second call has the records 1 to 8. Any failure that used an attempt would stop the member.
 func TestSwallowedErrorSkipsOnlyTheFailedRecord(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, handler := range map[string]func(w *world, bad int) member.Handler{
 		"an error": func(w *world, bad int) member.Handler { return swallowing(w.saveEach(time.Millisecond, bad)) },
 		"a panic": func(w *world, bad int) member.Handler {
@@ -132,6 +134,7 @@ func (w *world) unavailableFrom(first int, tries *counter) member.Handler {
 }
 
 func TestSwallowedOutageSkipsNoRecord(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	reject := member.Each(func(context.Context, *kgo.Record) error { return errInvalid })
 	for name, start := range map[string]func(*world, member.Handler){
 		"Run":           func(w *world, h member.Handler) { w.start(member.Config{}, h) },

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -41,6 +42,7 @@ func TestWrapperTimeoutShortensAFirstCall(t *testing.T) {
 
 // In each case, a call of the size that the member chooses can never succeed.
 func TestWrapperTimeoutBlamesNoRecordThatFitsASmallerCall(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	const ms = time.Millisecond
 	slowFlush := func(w *world) member.Handler {
 		return withTimeout(10*time.Second, inSequence(w.saveEach(ms), w.flush(30*ms)))
@@ -77,6 +79,7 @@ func TestWrapperTimeoutBlamesNoRecordThatFitsASmallerCall(t *testing.T) {
 }
 
 func TestWrapperTimeoutAfterARejectedOutputDeadLettersItsRecord(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	run(t, 1, func(w *world) {
 		w.produce(1000)
 		w.startWith(member.Config{BatchWait: time.Second, OnFailure: always(member.DeadLetter)}, func(m *member.Member) member.Handler {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -53,6 +54,7 @@ func offering(assignors ...assign.Assignor) (protocols []member.Protocol) {
 }
 
 func TestAnnounceIsImpliedBySettingsThatNeedALeader(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	accept := func(_ context.Context, r member.Rebalance) (assign.Plan, error) { return r.Proposed, nil }
 	for name, c := range map[string]struct {
 		set  func(*member.Config)

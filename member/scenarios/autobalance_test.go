@@ -244,6 +244,7 @@ func TestAutoBalanceRespectsOtherOptions(t *testing.T) {
 }
 
 func TestTheLeaderReportsAMemberWithoutAutoBalance(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	membertest.Test(t, func(t *testing.T, k *membertest.Kafka) {
 		k.CreateTopic("t", 2)
 		subjects := make(chan string, 100)

@@ -127,6 +127,7 @@ func TestCallSizeIsLimited(t *testing.T) {
 }
 
 func TestBatchWaitFillsBatches(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, c := range map[string]struct {
 		cfg         member.Config
 		least, most int
@@ -160,6 +161,7 @@ func TestBatchWaitFillsBatches(t *testing.T) {
 }
 
 func TestBatchWaitEndsWhenThePartitionCloses(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, closePartition := range map[string]func(*membertest.Kafka, *membertest.Member){
 		"graceful shutdown": func(_ *membertest.Kafka, m *membertest.Member) { _ = m.Stop() },
 		"revoke": func(kafka *membertest.Kafka, m *membertest.Member) {
@@ -213,6 +215,7 @@ func (d *forwardingDelays) OnProduceRecordUnbuffered(r *kgo.Record, _ error) {
 
 // Without the linger, Produce would send up to ten times the requests of a kgo loop.
 func TestAForwarderWaitsForTheLingerOnlyWithProduce(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, c := range map[string]struct {
 		explicit     bool
 		linger, want time.Duration

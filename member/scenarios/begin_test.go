@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -88,6 +89,7 @@ func TestStartingAtTheEndLosesNothingAcrossARestart(t *testing.T) {
 
 // A partition that moves continues from the start offset of its first owner.
 func TestNothingIsLostWhenAMemberJoins(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, protocol := range protocols {
 		t.Run(name, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
@@ -119,6 +121,7 @@ func TestNothingIsLostWhenAMemberJoins(t *testing.T) {
 }
 
 func TestNewPartitionsAndTopicsStartAtTheirFirstRecord(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, protocol := range protocols {
 		t.Run(name, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {

@@ -48,6 +48,7 @@ func tinyRecords(partition int32) []*kgo.Record {
 }
 
 func TestALargeFetchIsNotTrimmedForAFastHandler(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		kafka.ProduceRecords(tinyRecords(0)...)

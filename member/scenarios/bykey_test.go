@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -37,6 +38,7 @@ func byKey(cfg member.Config) member.Config {
 
 // Records with the same key are handled sequentially, and up to 100 keys concurrently.
 func TestKeysAreHandledInOrderAndInParallel(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		const records, keys = 6000, 300
 		kafka.CreateTopic("t", 3)

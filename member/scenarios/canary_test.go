@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -27,6 +28,7 @@ func withCanaryRule(config member.Config, track string) member.Config {
 }
 
 func TestCanaryRollsOutAndBack(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	membertest.Test(t, func(t *testing.T, k *membertest.Kafka) {
 		k.CreateTopic("orders", 6)
 		start := func(config member.Config, want int) *membertest.Member {

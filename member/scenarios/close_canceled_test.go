@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -38,6 +39,7 @@ func startLeader(t *testing.T, kafka *membertest.Kafka, lead leadFunc, logger *s
 }
 
 func TestCloseWaitsForAHungLeadOnlyForAWhile(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, start := range map[string]func(*testing.T, *membertest.Kafka, *slog.Logger) closeFunc{
 		"Close": func(t *testing.T, kafka *membertest.Kafka, logger *slog.Logger) closeFunc {
 			return startLeader(t, kafka, lingering(time.Minute), logger).Close

@@ -10,10 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // The first call of the handler returns after the topic was recreated.
 func TestANewTopicGetsNoPositionOfTheDeletedOne(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
 		produce(t, cluster, 1, 3)

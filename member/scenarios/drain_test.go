@@ -114,6 +114,7 @@ func TestGapsAreFilledUntilDrainTimeout(t *testing.T) {
 }
 
 func TestFillingStopsAtAGapThatFails(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, failing := range map[string]int64{"before the shutdown": 10, "during the shutdown": 1000} {
 		t.Run(name, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {

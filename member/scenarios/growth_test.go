@@ -132,6 +132,7 @@ func TestALeaderRechecksACountThatItCouldNotGet(t *testing.T) {
 }
 
 func TestALeaderAcceptsThatATopicWasRecreatedSmaller(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
 		createTopicU(t, cluster, 6)
@@ -158,6 +159,7 @@ func TestALeaderAcceptsThatATopicWasRecreatedSmaller(t *testing.T) {
 
 // No fetch reports the deletion, so kgo keeps the old partition count and sees no growth when the topic returns.
 func TestALeaderAssignsADeletedTopicWhenItReturns(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
 		createTopicU(t, cluster, 2)

@@ -55,6 +55,7 @@ func TestAMemberStopsWhileItJoins(t *testing.T) {
 
 // A handler outlasts the time for the handover. The other member still gets all partitions once it returns.
 func TestASlowHandlerIsHandedOver(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, instance := range []string{"", "b"} {
 		t.Run(instance, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
@@ -137,6 +138,7 @@ func TestSetTraitsDuringAHandover(t *testing.T) {
 // Static members leave the group if nobody takes their partitions, so that members with other instance IDs
 // need not wait for their sessions to expire.
 func TestStaticMembersThatNobodyReplacesLeave(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, stopping := range []int{1, 3} {
 		t.Run(fmt.Sprint(stopping, " at once"), func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {

@@ -161,6 +161,7 @@ func TestQuotaLeavesRoomForFetches(t *testing.T) {
 }
 
 func TestQuotaIsNamedInHealth(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		_, m := runUnderQuota(t, 1, quotaMembers, member.HooksConfig{})
 		if h := m.Health(); !strings.Contains(h.String(), "raise its quota") {

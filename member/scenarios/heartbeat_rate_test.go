@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -25,6 +26,7 @@ func (c *heartbeatCounter) watch(kafka *membertest.Kafka) {
 }
 
 func TestHeartbeatsPerMinute(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	type between struct{ least, most int32 } // of two simultaneous heartbeats, one may replace the other
 	chosen := []kgo.Opt{kgo.HeartbeatInterval(3 * time.Second)}
 	for name, c := range map[string]struct {

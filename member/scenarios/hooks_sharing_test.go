@@ -11,12 +11,14 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/testutil/capture"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
 // A framework passes the user's options to its consumer, and to another for its dead-letter topic.
 func TestHooksInTwoConsumersLogTheCause(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, addsTopics := range map[string]bool{"topics in the options": false, "topics added later": true} {
 		t.Run(name, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, k *membertest.Kafka) {

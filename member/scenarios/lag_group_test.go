@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -16,6 +17,7 @@ import (
 // Uneven traffic moves nothing while the group keeps up. When both partitions of one member lag, one of them
 // moves.
 func TestPartitionsMoveByLagAndStayWithoutIt(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	const skew = 50 * time.Minute // of the producer's clock, which must not matter
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 4)
@@ -89,6 +91,7 @@ func TestPartitionsMoveByLagAndStayWithoutIt(t *testing.T) {
 
 // Records that are waiting in a retry topic do not count as lag.
 func TestNothingMovesForRecordsThatAreNotDue(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 4)
 		kafka.CreateTopic("t-g-retry-300000", 4)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/groupkit/groupkit/internal/testutil/greynet"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -77,6 +78,7 @@ func TestManagedResumeKeepsAFetchConnectionThatCannotBeReplaced(t *testing.T) {
 }
 
 func TestManagedDeadLetterContinuesAfterRefusedLogins(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := kafkatest.NewCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "t", "dead"))
 		login, refused := requireLogins(cluster)
@@ -122,6 +124,7 @@ func TestManagedHealthNamesTheRefusedLoginOfOutput(t *testing.T) {
 }
 
 func TestManagedHealthNamesAConnectionLimit(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for limit := range 3 { // a member needs three connections, and another to join
 		t.Run(fmt.Sprint(limit), func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {

@@ -19,6 +19,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -166,6 +167,7 @@ func TestUnhandledRecordsAreNeitherCommittedNorLost(t *testing.T) {
 }
 
 func TestNothingIsLostWhileMembersJoinAndLeave(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for r := range randomtest.Cases(t, 1) {
 		for _, order := range []member.Order{member.ByPartition, member.ByKey} {
 			kafkatest.InVirtualTime(t, func(t *testing.T) { joinAndLeave(t, randomtest.Shared(r), order) })

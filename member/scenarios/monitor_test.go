@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -61,6 +62,7 @@ func (c *callRecorder) all() []string {
 
 // The second of four records fails, a varying number of times and with each decision.
 func TestMonitorsSeeEachOutcome(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, test := range []struct {
 		name     string
 		batches  bool

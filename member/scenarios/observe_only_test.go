@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -26,6 +27,7 @@ func (l logLines) Write(line []byte) (int, error) {
 }
 
 func TestObserveOnlyReportsMovesUntilItIsSwitchedOff(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	membertest.Test(t, func(t *testing.T, k *membertest.Kafka) {
 		k.CreateTopic("t", 4)
 		events, lines := make(chan member.Event, 100), make(logLines, 100)

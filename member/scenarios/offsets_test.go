@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -52,6 +53,7 @@ func expectMissed(t *testing.T, m *membertest.Member, offset int64, records int)
 // Records that retention deletes before they are consumed are reported, whether the member is running or
 // down. It continues at the log start.
 func TestDeletedRecordsAreReported(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, protocol := range protocols {
 		t.Run(name, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
@@ -260,6 +262,7 @@ func TestSeekWaitsForACommitThatCouldNotBeRead(t *testing.T) {
 
 // ListOffsets fails when the partition is assigned, so the log's bounds are unknown at first.
 func TestAGapIsReportedEvenIfListOffsetsFails(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, c := range map[string]struct {
 		committed, start int64 // the log ends at 100
 		from             int64
@@ -297,6 +300,7 @@ func TestAGapIsReportedEvenIfListOffsetsFails(t *testing.T) {
 // Transaction markers and aborted records count as handled, so a group that has handled everything has no
 // lag. The handler gets markers only with kgo.KeepControlRecords.
 func TestTransactionsLeaveNoLag(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, c := range map[string]struct {
 		options []kgo.Opt
 		want    int // records
@@ -374,6 +378,7 @@ func TestAfterAGapTheMemberFollowsTheResetOffset(t *testing.T) {
 
 // The operator has to learn which records a reset of the group's offset can still recover.
 func TestSkippedRecordsAreReportedApartFromDeletedOnes(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, listingFails := range map[string]time.Duration{"at the assignment": 0, "later": 10 * time.Second} {
 		t.Run(name, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {

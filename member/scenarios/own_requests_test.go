@@ -18,6 +18,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect/act"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -92,6 +93,7 @@ func TestOnKIP848AnInstanceIDThatStaysInUseFencesTheMember(t *testing.T) {
 }
 
 func TestGroupRequestsOfTheUserDoNotDisturbTheMember(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, req := range map[string]kmsg.Request{
 		"KIP-848 heartbeat of another group": &kmsg.ConsumerGroupHeartbeatRequest{Group: "other", MemberID: "x", MemberEpoch: -1},
 		"SyncGroup of another group":         &kmsg.SyncGroupRequest{Group: "other", MemberID: "x"},
@@ -175,6 +177,7 @@ func acceptAndClose() (net.Conn, error) {
 }
 
 func TestACoordinatorRestartBehindAProxyCostsNoMembership(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, down := range map[string]func() (net.Conn, error){
 		"accepts and closes":          acceptAndClose,
 		"closes in the TLS handshake": func() (net.Conn, error) { return nil, io.EOF },

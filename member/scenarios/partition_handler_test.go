@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -26,6 +27,7 @@ func onBothGroupProtocols(t *testing.T, test func(*testing.T, *membertest.Kafka,
 }
 
 func TestPartitionStateIsExactThroughADeploy(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	onBothGroupProtocols(t, func(t *testing.T, kafka *membertest.Kafka, protocol member.GroupProtocol) {
 		kafka.CreateTopic("t", 4)
 		store, cfg := newCountStore(t, time.Second), statefulConfig()
@@ -174,6 +176,7 @@ func TestStartupFailuresAreRetriedWithoutARebalance(t *testing.T) {
 }
 
 func TestASlowStartupDelaysNoRebalanceAndIsNoStall(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, slow := range []string{"open", "Start"} {
 		t.Run(slow, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {

@@ -10,11 +10,13 @@ import (
 
 	"github.com/groupkit/groupkit/internal/testutil/growthtest"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 )
 
 // One member owns up to 5,000 partitions, handles three records of each, and checks for stalls.
 func TestTenTimesThePartitionsTakeAMemberTenTimesTheWork(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	growthtest.TenTimes(t, 20, 500, func(t *testing.T, partitions int, work *growthtest.Work) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
 			cluster := fakeCluster(t, int32(partitions))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -70,6 +71,7 @@ func TestPatternsThatMissTheDeadLetterTopicGetNoExclusion(t *testing.T) {
 }
 
 func TestPatternsOmitInternalTopics(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	byPattern := []kgo.Opt{kgo.ConsumeRegex()}
 	for name, c := range map[string]struct {
 		protocol member.GroupProtocol

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -58,6 +59,7 @@ func (n *tries) handleAll(ctx context.Context, records []*kgo.Record) error {
 }
 
 func TestARecordWithAPermanentErrorIsDeadLetteredAtOnce(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, batches := range []bool{false, true} {
 		for _, order := range []member.Order{member.ByPartition, member.ByKey} {
 			for _, delays := range [][]time.Duration{nil, {10 * time.Second, time.Minute}} {
@@ -163,6 +165,7 @@ func TestAPermanentErrorWithoutADeadLetterTopic(t *testing.T) {
 }
 
 func TestAnOutageDuringTheRedeliveryOfABatchDiscardsNoHealthyRecords(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, test := range map[string]struct {
 		decision member.Decision
 		batchErr error

@@ -23,6 +23,7 @@ import (
 func acceptBatch(context.Context, []*kgo.Record) error { return nil }
 
 func TestPlacementWarnsAboutSettingsWithoutEffect(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	capacity := member.Traits{Capacity: 3}
 	balanced := []member.Protocol{{Assignor: assign.Balanced{}}}
 	pinned := []member.Protocol{{Assignor: assign.Balanced{Pins: []assign.Pin{{Topic: "t", Label: "tier=gold"}}}}}
@@ -74,6 +75,7 @@ func TestPlacementAcceptsAutoBalanceWithLimitMoves(t *testing.T) {
 }
 
 func TestPlacementOfDefaultAssignorsFollowsBalanceRacks(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	const brokerRack = "krack" // of every kfake broker
 	for name, config := range map[string]member.Config{
 		"plain":       {},
@@ -102,6 +104,7 @@ func TestPlacementOfDefaultAssignorsFollowsBalanceRacks(t *testing.T) {
 }
 
 func TestPlacementOfRetriesFollowsTheirTopic(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	isGold := func(m assign.Member) bool { return m.Labels["tier"] == "gold" }
 	rule := assign.Prefer("gold", func(c assign.Candidate) bool { return isGold(c.Member) == (c.Topic.Name == "t") })
 	partial := assign.Partial(assign.New("partial", func(g assign.Group) (assign.Plan, error) {

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -28,6 +29,7 @@ func count(events []member.Event, kind member.EventKind) (n int) {
 // A persistent error is reported once and then every five minutes. Health names it, and the member continues
 // once it is gone.
 func TestAPersistentFetchErrorIsReportedPeriodically(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, keys := range map[string][]kmsg.Key{
 		"in fetches":              {kmsg.Fetch},
 		"in fetches and metadata": {kmsg.Fetch, kmsg.Metadata},

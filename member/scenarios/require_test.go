@@ -114,6 +114,7 @@ func (g *splitGroup) wantRecords(topic string, want int) {
 }
 
 func TestRequireRetriesInPlaceWhileNobodyMayTakeTheRetryTopic(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, order := range map[string]member.Order{"by partition": member.ByPartition, "by key": member.ByKey} {
 		t.Run(name, func(t *testing.T) {
 			withSplitGroup(t, func(t *testing.T, g *splitGroup) {
@@ -209,6 +210,7 @@ func TestRequireCallsOnFailureNoSoonerThanThroughRetryTopics(t *testing.T) {
 }
 
 func TestRequireOutlastsARestartOfTheOnlyUnrestrictedMember(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, deadLetters := range map[string]string{"with a dead-letter topic": "dead", "without": ""} {
 		t.Run(name, func(t *testing.T) {
 			withSplitGroup(t, func(t *testing.T, g *splitGroup) {

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -65,6 +66,7 @@ var contexts = map[string]func(context.Context) context.Context{
 
 // No commit covers a record whose output the brokers have not acknowledged.
 func TestNothingIsCommittedBeforeItsOutputIsWritten(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, produceWith := range contexts {
 		t.Run(name, func(t *testing.T) {
 			testResults(t, 100, func(t *testing.T, kafka *membertest.Kafka) {

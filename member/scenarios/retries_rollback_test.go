@@ -88,6 +88,7 @@ func (statelessHandler) Handle(context.Context, []*kgo.Record) error { return ni
 func (statelessHandler) Close(context.Context, error) error          { return nil }
 
 func TestRetriesAreReportedByAMemberThatCannotHandleThem(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	const retryTopic = "in-g-retry-120000"
 	for name, start := range map[string]func(*membertest.Kafka) *membertest.Member{
 		"stateful": func(kafka *membertest.Kafka) *membertest.Member {
@@ -133,6 +134,7 @@ func (c *offsetFetchCount) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int,
 }
 
 func TestRetriesAreSearchedOnceAMinuteByAnIdleGroup(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	const members, minutes = 5, 5
 	var topics []string
 	for i := range members {
@@ -166,6 +168,7 @@ func TestRetriesAreSearchedOnceAMinuteByAnIdleGroup(t *testing.T) {
 
 // A member without RetryDelays could not move a record to the next retry topic.
 func TestRetriesStayWithTheMemberThatHasTheirDelays(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("in", 2)
 		cfg := quietConfig("in")

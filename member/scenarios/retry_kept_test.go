@@ -11,11 +11,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
 func TestPendingRetriesOutliveTheirMember(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, c := range map[string]struct {
 		delay    time.Duration
 		suffix   string
@@ -63,6 +65,7 @@ func TestPendingRetriesOutliveTheirMember(t *testing.T) {
 }
 
 func TestFailedRecordsWaitForATopicThatKeepsThem(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, c := range []struct {
 		topic, name, wrong, right string
 		delays                    []time.Duration

@@ -10,11 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
 func TestRetryTopicsStartWhereSpringKafkaStopped(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	const topic, springGroup = "t-retry-1000", "g-retry-1000"
 	for name, c := range map[string]struct {
 		commits map[string]int64 // by group

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -39,6 +40,7 @@ func failedIn(m *membertest.Member, began time.Time) (all []string) {
 }
 
 func TestAFailingRecordPassesTheRetryTopicsAndIsDeadLettered(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, handle := range map[string]member.Handler{
 		"one by one": rejectX,
 		"in batches": func(_ context.Context, records []*kgo.Record) error {
@@ -147,6 +149,7 @@ func TestARecordFromARetryTopicHasItsOrigin(t *testing.T) {
 // Retry topics that cannot be created are reported before a record fails. Until they exist, failed records go
 // to OnFailure.
 func TestMissingRetryTopicsAreReportedAndUsedOnceTheyExist(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		kafka.CreateTopic("dead", 1)

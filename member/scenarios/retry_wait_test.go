@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -53,6 +54,7 @@ func TestRetryRecordsOfOtherGroupsAreCommitted(t *testing.T) {
 
 // Each delay is longer than StallTimeout, and there is only one Concurrency slot.
 func TestARetryDelayIsNoStallAndYieldsToSeekPauseAndClose(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, order := range []member.Order{member.ByPartition, member.ByKey} {
 		membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 			kafka.CreateTopic("t", 1)

@@ -10,11 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
 func TestScaleIgnoresTheLagOfACommitOutage(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	membertest.Test(t, func(t *testing.T, k *membertest.Kafka) {
 		k.CreateTopic("t", 2)
 		cfg := member.Config{Group: "g", Topics: []string{"t"}, AutoBalance: true, Concurrency: 1}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -28,6 +29,7 @@ func produceEachSecond(k *membertest.Kafka, seconds int, partitions ...int32) {
 }
 
 func TestTheNextLeaderContinuesTheScale(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	membertest.Test(t, func(t *testing.T, k *membertest.Kafka) {
 		k.CreateTopic("t", 2)
 		cfg := member.Config{Concurrency: 1}
@@ -58,6 +60,7 @@ func TestTheNextLeaderContinuesTheScale(t *testing.T) {
 
 // Two records arrive per second.
 func TestScaleOfDeferredWork(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	sink := func(cfg member.SinkConfig, perRecord time.Duration) member.Handler {
 		return member.Sink(cfg, func(_ context.Context, records []*kgo.Record) error {
 			time.Sleep(time.Duration(len(records)) * perRecord)
@@ -105,6 +108,7 @@ func TestScaleOfDeferredWork(t *testing.T) {
 
 // A backlog of 2,000 s arrives, in two partitions that share one slot.
 func TestScaleCountsABacklogUnlessItsOwnerIsHeldUp(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for trouble, counts := range map[string]bool{"slow": true, "failing": false, "hung": false, "paused": false} {
 		t.Run(trouble, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, k *membertest.Kafka) {

@@ -268,6 +268,7 @@ func TestSeekRejectsInvalidArguments(t *testing.T) {
 }
 
 func TestPauseStopsDeliveryButNotCommits(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	seekableOnBoth(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
 		cfg.StallTimeout = time.Minute
 		var s sequence

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -22,6 +23,7 @@ func hangUntilCanceled(ctx context.Context, _ []*kgo.Record) error {
 func acceptRecords(context.Context, []*kgo.Record) error { return nil }
 
 func TestStallReleaseMovesThePartitionOfAHandlerThatHonorsItsContext(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 4)
 		cfg := member.Config{Group: "g", Topics: []string{"t"}, StallTimeout: 30 * time.Second, OnStall: member.StallRelease}

@@ -75,6 +75,7 @@ func TestTakeoverWaitsForALeaderThatWasReplaced(t *testing.T) {
 }
 
 func TestTakeoverFollowsAShutdownWithinThreeSeconds(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, phase := range []time.Duration{0, 1300 * time.Millisecond} {
 		membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 			kafka.CreateTopic("t", 2)

@@ -83,6 +83,7 @@ func TestNoRecordWaitsForAWarmUp(t *testing.T) {
 }
 
 func TestAWarmUpSurvivesOtherRebalancesAndANewLeader(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		store := newCountStore(t, time.Hour) // so that WarmUp expires
 		kafka.CreateTopic("other", 1)
@@ -131,6 +132,7 @@ func TestAPartitionAssignedDuringItsWarmUpKeepsItsOpenCall(t *testing.T) {
 }
 
 func TestACanceledMoveEndsItsWarmUpAndTheNextRestartsIt(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		store := newCountStore(t, 0)
 		a := startWarm(kafka, store, "a")[0]
@@ -164,6 +166,7 @@ func TestACanceledMoveEndsItsWarmUpAndTheNextRestartsIt(t *testing.T) {
 }
 
 func TestAVetoCancelsAWarmUpAndReplanRestartsIt(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 6)
 		store, cfg := newCountStore(t, slowOpen), warmConfig()

@@ -14,6 +14,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/internal/changetest"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/internal/testutil/scripted"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 type (
@@ -45,6 +46,7 @@ func errorName(err error) string {
 }
 
 func TestClusterChangeDuringRequestsToCoordinators(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	const before, after = "[0 1 2]", "[0 2 2]" // the brokers that responded for each group
 	either := []string{after, before}
 	offline := ledBy(changetest.None)

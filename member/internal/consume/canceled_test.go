@@ -51,6 +51,7 @@ func (w *world) expireLease() {
 }
 
 func TestCanceledCallLosesNoRecord(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	const records = 30
 	styles := map[string]func(*world, member.Config, recordFunc) *membertest.Member{
 		"batch": func(w *world, cfg member.Config, f recordFunc) *membertest.Member { return w.Start(cfg, loop(f)) },

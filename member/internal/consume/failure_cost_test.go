@@ -175,6 +175,7 @@ func withCostSeeds(t *testing.T, test func(*testing.T, *membertest.Kafka, *rand.
 }
 
 func TestFailureCostOfBatches(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	withCostSeeds(t, func(t *testing.T, kafka *membertest.Kafka, random *rand.Rand) {
 		c := newCostRun(t, kafka, random, 1+random.IntN(3))
 		c.randomizeStore(random)

@@ -15,6 +15,7 @@ import (
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 	"github.com/groupkit/groupkit/internal/testutil/scrambletest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member/internal/events"
 )
 
@@ -128,6 +129,7 @@ func randomRebalances(t *testing.T, seed uint64, v *scrambler, seen map[string]i
 }
 
 func TestCallbacksMayModifyTheirArgumentsAndResults(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	seen := make(map[string]int)
 	for r := range randomtest.Cases(t, 80) {
 		seed := r.Uint64()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member/internal/replan"
 )
 
@@ -96,6 +97,7 @@ func TestCheckLoadFindsOnlyHotSpotsUnderARule(t *testing.T) {
 }
 
 func TestCheckLoadUsesTheLowerBoundWithoutARule(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for r := range randomtest.Cases(t, 50) {
 		for _, a := range []assign.Assignor{assign.Balanced{}, assign.Prefer("nil", nil), assign.LimitMoves(assign.Balanced{}, 1), assign.RoundRobin()} {
 			g := newWeightedGroup(t, a, 2+r.IntN(7), randomLoad(r, 1+r.IntN(40)))

@@ -86,6 +86,7 @@ func TestSinkSkipsNoRecordEarlyBecauseItWasMovedEarly(t *testing.T) {
 }
 
 func TestSinkPassesABadRecordThatAnOutageMovedToARetryTopic(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	withStore(t, func(t *testing.T, s *store) {
 		s.CreateTopic("dead", 1)
 		s.Produce("in", append([]string{"bad"}, make([]string, 300)...)...)

@@ -16,6 +16,8 @@ import (
 
 	"github.com/youmark/pkcs8"
 	"software.sslmate.com/src/go-pkcs12"
+
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // keytoolStores generates testdata/java: key stores with a self-signed certificate for "client", and
@@ -133,6 +135,7 @@ add several.p12 several.jceks JCEKS
 rm -r "$work"`
 
 func TestStoresAreSetsOfEntries(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	if *askJava {
 		if out, err := exec.Command("sh", "-c", keytoolEntries).CombinedOutput(); err != nil {
 			t.Fatalf("%v\n%s", err, out)

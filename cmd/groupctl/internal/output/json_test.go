@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // awkward has the values that encoding/json and its successor treat differently.
@@ -49,6 +50,7 @@ type writerFunc func([]byte) (int, error)
 func (f writerFunc) Write(p []byte) (int, error) { return f(p) }
 
 func TestJSONIsStreamedWithTheBytesOfEncodingJSON(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	reply := largeReply()
 	var whole bytes.Buffer
 	encoder := json.NewEncoder(&whole)

@@ -119,6 +119,7 @@ func TestGroupLeaderFailover(t *testing.T) {
 
 // Kills the controller, a partition leader and the coordinator in turn.
 func TestBrokerFailover(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	play(t, func(t *testing.T, e *Engine) {
 		for _, find := range []struct {
 			what string
@@ -158,6 +159,7 @@ func TestBrokerFailover(t *testing.T) {
 }
 
 func TestNoElectionWithoutAQuorum(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	play(t, func(t *testing.T, e *Engine) {
 		for id := range int32(3) {
 			do(t, e, Action{Do: Kill, Broker: id + 1})
@@ -172,6 +174,7 @@ func TestNoElectionWithoutAQuorum(t *testing.T) {
 }
 
 func TestAnUncleanElection(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	play(t, func(t *testing.T, e *Engine) {
 		time.Sleep(produceInterval / 2) // between two records
 		first := snapshot(t, e).State.Partitions[0]
@@ -198,6 +201,7 @@ func TestAnUncleanElection(t *testing.T) {
 }
 
 func TestGroupActions(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	play(t, func(t *testing.T, e *Engine) {
 		do(t, e, Action{Do: Rename, Group: "billing", To: "invoices"})
 		do(t, e, Action{Do: Choose, Group: "invoices", To: "range"})
@@ -226,6 +230,7 @@ func TestGroupActions(t *testing.T) {
 }
 
 func TestGroupRestartLetsADisconnectedMemberRejoin(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, restart := range []Action{{Do: Choose, Group: "billing", To: "range"}, {Do: Rename, Group: "billing", To: "invoices"}} {
 		play(t, func(t *testing.T, e *Engine) {
 			do(t, e, Action{Do: Cut, Member: "bob"})
@@ -290,6 +295,7 @@ func TestInvalidActions(t *testing.T) {
 }
 
 func TestLeadOfADisconnectedMemberStopsForItsHeartbeats(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	play(t, func(t *testing.T, e *Engine) {
 		do(t, e, Action{Do: Cut, Member: "ann"})
 		time.Sleep(e.session)

@@ -5,9 +5,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 func TestLimitOfGroupsIsNamedByTheTour(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	play(t, func(t *testing.T, e *Engine) {
 		do(t, e, Action{Do: AddGroup, Group: "audit"})
 		do(t, e, Action{Do: AddGroup, Group: "search"})

@@ -23,6 +23,7 @@ func killAllBrokers(t *testing.T, e *Engine) {
 // As in Kafka 4.4, a partition whose replicas were both in sync when the quorum was lost returns on
 // the replica that the controller fences last.
 func TestOutageExplainsWhyAFollowerLeads(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	play(t, func(t *testing.T, e *Engine) {
 		killAllBrokers(t, e)
 		for id := range int32(4) {
@@ -47,6 +48,7 @@ func TestOutageExplainsWhyAFollowerLeads(t *testing.T) {
 
 // As in Kafka 4.4, a broker that restarts without a quorum serves no request.
 func TestOutageLeavesARestartedBrokerUnavailable(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	play(t, func(t *testing.T, e *Engine) {
 		killAllBrokers(t, e)
 		before := snapshot(t, e)

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // advance applies the tour's next action, and returns the progress once it has taken effect.
@@ -41,6 +43,7 @@ func wantFirstMembers(t *testing.T, e *Engine) {
 
 // Advance alone completes the tour, and each step describes its subject.
 func TestTheTour(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	conclusions := map[string]string{
 		"controller":  "A majority of the KRaft voters elected broker",
 		"partition":   "elected broker 1 from the in-sync replicas",
@@ -80,6 +83,7 @@ func TestTheTour(t *testing.T) {
 
 // If too many brokers are stopped for an election, the tour offers to restart them.
 func TestTourRecoversFromALostQuorum(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	play(t, func(t *testing.T, e *Engine) {
 		if err := e.Do(t.Context(), Action{Do: Visit, To: "mars"}); !errors.Is(err, ErrAction) {
 			t.Errorf("unknown step: got %v, want ErrAction", err)
@@ -132,6 +136,7 @@ func TestTourContinuesAfterTheFollowerWasKilled(t *testing.T) {
 }
 
 func TestTourNamesTheIdleMembers(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	play(t, func(t *testing.T, e *Engine) {
 		do(t, e, Action{Do: Visit, To: "idle"})
 		do(t, e, Action{Do: Kill, Member: "ann"})
@@ -147,6 +152,7 @@ func TestTourNamesTheIdleMembers(t *testing.T) {
 }
 
 func TestTourMakesRoomForAGroup(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	play(t, func(t *testing.T, e *Engine) {
 		for range 2 {
 			do(t, e, Action{Do: Visit, To: "subscribe"})
@@ -172,6 +178,7 @@ func TestTourShowsAStepWithoutRestarts(t *testing.T) {
 }
 
 func TestTourStopsWaitingForAnEffectThatNeverComes(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	play(t, func(t *testing.T, e *Engine) {
 		do(t, e, Action{Do: Visit, To: "group"})
 		e.groups[0].members[1].host.disconnect() // the engine still takes bob for running
@@ -183,6 +190,7 @@ func TestTourStopsWaitingForAnEffectThatNeverComes(t *testing.T) {
 }
 
 func TestTourConcludesIfTheKilledLeaderRestartsAtOnce(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	play(t, func(t *testing.T, e *Engine) {
 		do(t, e, Action{Do: Visit, To: "group"})
 		do(t, e, Action{Do: Advance})

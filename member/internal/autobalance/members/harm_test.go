@@ -105,6 +105,7 @@ func TestFailureModes(t *testing.T) {
 // Short bursts that move between partitions are over before a rebalance can help. The leader needs some
 // minutes to learn that, so waits may be longer than without AutoBalance.
 func TestBursts(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for _, burst := range []struct{ length, period int }{{20, 40}, {10, 40}, {40, 40}, {120, 240}, {300, 600}} {
 		t.Run(fmt.Sprintf("%ds-every-%ds", burst.length, burst.period), func(t *testing.T) {
 			if burst.length != 20 {
@@ -131,6 +132,7 @@ func TestBursts(t *testing.T) {
 }
 
 func TestATroubledMemberIsRelieved(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, s := range map[string]scenario{
 		"its speed fluctuates": steady(scenario{concurrency: 1, members: 16, partitions: 128, speed: func(m int, at float64) float64 {
 			if m > 0 || at < 100 {
@@ -164,6 +166,7 @@ func six(s scenario, work func(partition int, at float64) float64) scenario {
 }
 
 func TestComparedWithTheDefaultAssignor(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	const even = 0.7 / 6
 	restart := []change{{300, 0}, {310, joins}}
 	for _, test := range []struct {

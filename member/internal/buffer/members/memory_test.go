@@ -72,6 +72,7 @@ func writeUncompressed(t *testing.T, kafka *membertest.Kafka) func(...*kgo.Recor
 
 // Small records wait in one partition, and each arrives in a large response for another.
 func TestWaitingRecordsDoNotKeepResponsesAlive(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	const size, fetches = 2 << 20, 100
 	for _, pause := range []bool{false, true} {
 		membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {

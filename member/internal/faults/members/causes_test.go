@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -98,6 +99,7 @@ func TestDefaultLogIsEmptyDuringADeploy(t *testing.T) {
 }
 
 func TestLogLimitsRepeatedFailures(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	for name, test := range map[string]struct {
 		configure func(*member.Config)
 		cause     func(offset int64) string

@@ -13,10 +13,12 @@ import (
 
 	"github.com/groupkit/groupkit/inspect/act"
 	"github.com/groupkit/groupkit/inspect/predict"
+	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
 // TestLargeUndoFile reads back a file of more than 4 MiB.
 func TestLargeUndoFile(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	saved := act.SavedOffsets{Group: "old"}
 	for i := range 2000 {
 		saved.Offsets = append(saved.Offsets, act.SavedOffset{
@@ -34,6 +36,7 @@ func TestLargeUndoFile(t *testing.T) {
 }
 
 func TestOversizedFilesAreErrors(t *testing.T) {
+	slowtest.SkipIfShort(t)
 	limited := func(text string, limit int64) io.Reader {
 		return http.MaxBytesReader(nil, io.NopCloser(iotest.OneByteReader(strings.NewReader(text))), limit)
 	}
