@@ -3,7 +3,7 @@
 # It prints nothing if a shallow clone or a source archive lacks that commit. The checks are then skipped.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-release=492c1893 # 0.15.0
+release=43bf5a42 # 0.16.0
 
 git() { command git -c safe.directory='*' "$@" 2>/dev/null; }
 
