@@ -69,6 +69,3 @@ func (r *Review) MeasureValid() (Stats, bool) {
 // Withhold is like the function [Withhold], for the group passed to
 // [NewReview].
 func (r *Review) Withhold(target Plan) Plan { return r.ix.withhold(target, r.owners) }
-
-// WithholdValid is equivalent to [Review.Withhold].
-func (r *Review) WithholdValid(target Plan) Plan { return r.Withhold(target) }

@@ -127,8 +127,8 @@ func TestReview(t *testing.T) {
 			if got, alone := review.Measure(plan), assign.Measure(g, plan); got != alone {
 				t.Errorf("Measure() = %+v, want %+v", got, alone)
 			}
-			if got, alone := review.WithholdValid(plan), assign.Withhold(g, plan); !reflect.DeepEqual(got, alone) {
-				t.Errorf("WithholdValid() = %+v, want %+v", got, alone)
+			if got, alone := review.Withhold(plan), assign.Withhold(g, plan); !reflect.DeepEqual(got, alone) {
+				t.Errorf("Withhold() = %+v, want %+v", got, alone)
 			}
 			if got, alone := review.Withhold(plan), assign.Withhold(g, plan); !reflect.DeepEqual(got, alone) {
 				t.Errorf("Withhold() = %+v, want %+v", got, alone)
@@ -174,7 +174,7 @@ func TestReviewAssigns(t *testing.T) {
 			if stats, ok := review.MeasureValid(); !ok || stats != assign.Measure(g, want) {
 				t.Errorf("%s: %s\nmeasured %+v, %v, want %+v", a.Name(), toJSON(g), stats, ok, assign.Measure(g, want))
 			}
-			if sent, alone := review.WithholdValid(got), assign.Withhold(g, want); !reflect.DeepEqual(sent, alone) {
+			if sent, alone := review.Withhold(got), assign.Withhold(g, want); !reflect.DeepEqual(sent, alone) {
 				t.Errorf("%s: %s\nwithheld %+v, want %+v", a.Name(), toJSON(g), sent, alone)
 			}
 		}
