@@ -2,11 +2,12 @@ package kgox_test
 
 import (
 	"context"
+	"encoding/json"
 	"go/ast"
-	"go/build"
 	"go/parser"
 	"go/token"
 	"net"
+	"os/exec"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -93,8 +94,16 @@ func methodsOf(hooks []kgo.Hook) (names []string) {
 
 // kgoHookMethods returns the sorted method names of the hook interfaces in kgo's source.
 func kgoHookMethods(t *testing.T) (names []string) {
-	pkg, err := build.Import("github.com/twmb/franz-go/pkg/kgo", ".", 0)
+	// Package go/build cannot find modules in a test that was built with -trimpath.
+	listed, err := exec.CommandContext(t.Context(), "go", "list", "-json=Dir,GoFiles", "github.com/twmb/franz-go/pkg/kgo").Output()
 	if err != nil {
+		t.Fatal(err)
+	}
+	var pkg struct {
+		Dir     string
+		GoFiles []string
+	}
+	if err := json.Unmarshal(listed, &pkg); err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range pkg.GoFiles {
