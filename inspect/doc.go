@@ -40,9 +40,8 @@
 //
 // # Timeouts
 //
-// Methods return promptly when their context is done. A request that the client cannot cancel, such
-// as a handshake with an unresponsive broker, is left to the client's own timeouts, and its result
-// is discarded.
+// Methods return promptly when their context is done. If the client has a custom dialer, its
+// connections must support deadlines.
 //
 // If a method needs several requests, each step gets a share of the remaining time. If a broker
 // hangs, the other steps can still return their data. Set a deadline on the context. Without one,

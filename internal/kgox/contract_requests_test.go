@@ -1,8 +1,10 @@
 package kgox_test
 
 import (
+	"context"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -32,6 +34,48 @@ func TestKgoSetsARequestsVersionBetweenTheHandshakeAndTheWrite(t *testing.T) {
 			t.Error("got no error without a network, want that of the dial")
 		}
 	})
+}
+
+// Relied on by inspect, whose methods call the client directly, and promise to return when their context is done.
+func TestKgoEndsARequestWithItsContextDuringTheHandshake(t *testing.T) {
+	requests := map[string]func(context.Context, *kgo.Client) error{
+		"to any broker": func(ctx context.Context, client *kgo.Client) error {
+			_, err := client.Request(ctx, kmsg.NewPtrMetadataRequest())
+			return err
+		},
+		"to one broker": func(ctx context.Context, client *kgo.Client) error {
+			_, err := client.SeedBrokers()[0].Request(ctx, kmsg.NewPtrMetadataRequest())
+			return err
+		},
+		"to a coordinator": func(ctx context.Context, client *kgo.Client) error {
+			_, err := client.Request(ctx, &kmsg.DescribeGroupsRequest{Groups: []string{"g"}})
+			return err
+		},
+		"to all brokers": func(ctx context.Context, client *kgo.Client) error {
+			return client.RequestSharded(ctx, kmsg.NewPtrListGroupsRequest())[0].Err
+		},
+	}
+	for _, step := range []kmsg.Key{kmsg.ApiVersions, kmsg.SASLHandshake, kmsg.SASLAuthenticate} {
+		for name, send := range requests {
+			kafkatest.InVirtualTime(t, func(t *testing.T) {
+				cluster := kafkatest.NewCluster(t, kfake.NumBrokers(1))
+				broker := &kafkatest.Misbehaving{Network: cluster.Dial, Key: step, Fault: kafkatest.NeverAnswers}
+				broker.Begin()
+				client := cluster.NewClient(t, kafkatest.NewCredentials(cluster, 0).Opts(broker.Dial)...)
+				// This request holds the connection for longer than the other waits.
+				go func() { _ = send(t.Context(), client) }()
+				synctest.Wait()
+
+				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+				defer cancel()
+				began := time.Now()
+				err := send(ctx, client)
+				if took := time.Since(began); err == nil || took != time.Second || broker.Hits() == 0 {
+					t.Errorf("a request %s, with %d unanswered %s: got %v after %s, want an error after 1s", name, broker.Hits(), step.Name(), err, took)
+				}
+			})
+		}
+	}
 }
 
 // Relied on by SeedNode.

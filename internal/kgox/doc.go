@@ -18,7 +18,8 @@
 //   - [IsConnectFailure], which recognizes the errors of dials and logins.
 //   - [Connections], which closes a client's connections to a broker that hangs.
 //   - [Observe], which decodes a client's group requests and their responses on
-//     the wire, because kgo's hooks do not expose them.
+//     the wire, because kgo's hooks do not expose them. It can also rewrite them: it
+//     changes the requested server assignor, and empties a user's commit.
 //
 // It keeps no group state, and imports only topicpart from this module.
 package kgox
