@@ -16,6 +16,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/testutil/capture"
+	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 	"github.com/groupkit/groupkit/member/transact"
@@ -168,6 +169,39 @@ func TestCrashDuringARebalanceEndsTheSession(t *testing.T) {
 			members := len(kafka.Fake().GroupInfo("g").Members)
 			if owned := len(survivor.Partitions()); members != 1 || owned != 4 {
 				t.Errorf("static %t: got %d members, and %d partitions for the survivor; want 1 and 4", static, members, owned)
+			}
+		})
+	}
+}
+
+// kfake elects a leader at random. In about one run of ten, it is the member that crashed while it waited to join.
+func TestCrashOfTheNextLeaderDoesNotBlockTheGroup(t *testing.T) {
+	for run := range randomtest.Size(10, 100) {
+		membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+			kafka.CreateTopic("t", 1)
+			startAfter := func(delay time.Duration) *membertest.Member {
+				time.Sleep(delay)
+				cfg := member.Config{Group: "g", Topics: []string{"t"}, Logger: slog.New(slog.DiscardHandler)}
+				return kafka.Start(cfg, func(context.Context, []*kgo.Record) error { return nil })
+			}
+			first := startAfter(0)
+			time.Sleep(3 * time.Second)
+			first.Crash()
+			stopped := startAfter(0)
+			startAfter(6 * time.Second)
+			startAfter(7 * time.Second)
+			time.Sleep(time.Second)
+			_ = stopped.Stop() // it cannot leave in time, because the group waits for the first member
+			crashed := startAfter(0)
+			time.Sleep(3 * time.Second)
+			crashed.Crash()
+			startAfter(time.Second)
+
+			kafka.Produce("t", "0")
+			for began := time.Now(); kafka.Committed("g", "t")[0] != 1; time.Sleep(5 * time.Second) {
+				if time.Since(began) > 5*time.Minute {
+					t.Fatalf("run %d: got the state %s and no commit after five minutes, want the record committed", run, kafka.Fake().GroupInfo("g").State)
+				}
 			}
 		})
 	}
