@@ -8,9 +8,9 @@
 // same reason, a group's leader commits the start of a partition that it leaves unassigned.
 //
 // Each request has a short timeout. What the brokers do not report in time is left to kgo,
-// and the caller tries again. kgo never gets "the end", which moves while a leader is down,
-// but the time of the assignment. The exception is an offset that counts back from the end.
-// A start at a time waits for the partition's leader instead, because kgo would skip to the
+// and the caller tries again, with a longer timeout. kgo never gets "the end", which moves
+// while a leader is down, but the time of the assignment. The exception is an offset that
+// counts back from the end. A start at a time is never left to kgo, which would skip to the
 // end if a lookup fails in a compacted log.
 //
 // An offset past the log's end counts as out of range only after several brokers were asked
