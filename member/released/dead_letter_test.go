@@ -1,7 +1,9 @@
 package released
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -39,9 +41,36 @@ func TestDeadLetterIsRetriedUntilItsTopicIsRepaired(t *testing.T) {
 
 				rejection.Remove()
 				time.Sleep(20 * time.Second)
+				if cause == kerr.MessageTooLarge {
+					time.Sleep(time.Minute)
+				}
 				w.want(outcome{committed: 10, saved: 9, dead: []int{3}})
 				w.wantEqual("recovered events", countEvents(m, member.EventRecovered), 1)
 				w.wantReady(m)
+			})
+		})
+	}
+}
+
+func TestDeadLetterThatIsTooLargeIsResentOnceAMinute(t *testing.T) {
+	for _, decision := range []member.Decision{member.DeadLetter, member.Retry} {
+		t.Run(fmt.Sprint(decision), func(t *testing.T) {
+			run(t, 1, func(w *world) {
+				w.produce(10)
+				w.kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: "dead", Err: kerr.MessageTooLarge, Count: -1})
+				var rejections counter
+				m := w.start(member.Config{OnFailure: func(_ context.Context, f member.Failure) member.Decision {
+					if !errors.Is(f.Err, member.ErrDeadLetter) {
+						return member.DeadLetter
+					}
+					rejections.add()
+					return decision
+				}}, w.saveEach(time.Millisecond, 3))
+				time.Sleep(150 * time.Second)
+				w.wantEqual("rejected writes", rejections.get(), 3)
+				w.wantError(m.Health().Err, kerr.MessageTooLarge)
+				w.stopWithin(time.Second, m, nil)
+				w.want(outcome{committed: 3, saved: 3})
 			})
 		})
 	}
