@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/member/internal/buffer"
 	"github.com/groupkit/groupkit/member/internal/callstate"
 )
 
@@ -71,14 +72,24 @@ func (b batch) checksums() callstate.Checksums {
 	return sums
 }
 
-// rejectOverwritten stops the member if a failed write has changed records that the sink would write again, and
-// drops them.
-func (b batch) rejectOverwritten(before callstate.Checksums) {
+// unshare gives the copies of the batch's records their own bytes, where their call requires that.
+func (b batch) unshare(copies []*kgo.Record) {
+	for _, p := range b {
+		if p.of.call.CopiesBytes {
+			for _, r := range copies[:len(p.records)] {
+				buffer.Unshare(r)
+			}
+		}
+		copies = copies[len(p.records):]
+	}
+}
+
+// refetchOverwritten drops the records that a failed write has changed, and has the member fetch them again.
+func (b batch) refetchOverwritten(before callstate.Checksums) {
 	for _, p := range b {
 		err := before.Verify(p.records)
 		if err != nil && !p.hasEnded() {
-			p.of.call.Tracker.Reject(err)
-			p.of.ack.Abandon(err)
+			p.of.ack.Refetch(err)
 		}
 		before = before[len(p.records):]
 	}

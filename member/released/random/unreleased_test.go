@@ -85,9 +85,10 @@ func TestOverwrittenValuesLoseNoRecordInRandomPrograms(t *testing.T) {
 			p.faults = []fault{pick(random, oneBadRow, someBadRows, lateRows, flaky)}
 			p.retryTopic = random.IntN(3) == 0
 			p.byKey = random.IntN(4) == 0
+			p.stateful = !p.byKey && !p.retryTopic && !p.usesSink() && random.IntN(2) == 0
 			p.overwrites = true
-			if ended := execute(t, p, random, nil).Measures["ended"]; ended != 1 {
-				t.Errorf("ended: got %d, want 1", ended)
+			if ended := execute(t, p, random, nil).Measures["ended"]; ended != 0 {
+				t.Errorf("ended: got %d, want 0", ended)
 			}
 		})
 	}
