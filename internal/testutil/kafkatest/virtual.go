@@ -33,11 +33,18 @@ type Cluster struct {
 // ends.
 func NewCluster(t testing.TB, options ...kfake.Opt) *Cluster {
 	t.Helper()
+	return newCluster(t, firstPort, options...)
+}
+
+const firstPort = 9092
+
+func newCluster(t testing.TB, port int, options ...kfake.Opt) *Cluster {
+	t.Helper()
 	c := new(Cluster)
-	port := 9091
 	listen := func(network, _ string) (net.Listener, error) {
+		address := fmt.Sprintf("127.0.0.1:%d", port)
 		port++ // the in-memory network does not allocate ports
-		return c.network.Listen(network, fmt.Sprintf("127.0.0.1:%d", port))
+		return c.network.Listen(network, address)
 	}
 	var err error
 	c.Cluster, err = kfake.NewCluster(append([]kfake.Opt{kfake.NumBrokers(3), kfake.ListenFn(listen)}, options...)...)

@@ -39,6 +39,9 @@ func (c *Channel) first(ctx context.Context, brokers []Broker, req kmsg.Request)
 			req := copyRequest(req) // the caller may reuse req while this attempt is running
 			started := c.spawn(func() {
 				resp, err := c.Send(ctx, Normal, b, req)
+				if metadata, ok := resp.Response.(*kmsg.MetadataResponse); ok && err == nil && metadata.ClusterID != nil {
+					err = kgox.CheckCluster(*metadata.ClusterID, kgox.ClusterID(c.client)) // a seed may lead elsewhere by now
+				}
 				results <- result{resp, err}
 			})
 			if !started {

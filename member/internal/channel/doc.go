@@ -17,6 +17,7 @@
 //     or times out, as at a connection limit, kgo's idle connections to seed brokers close at once.
 //   - A connection that leads to the wrong broker is closed. If a broker keeps rejecting requests and cannot
 //     confirm its identity, the connection is closed only after its replacement has logged in.
+//   - The connections follow the client to another cluster. Until it moves, that cluster's metadata is ignored.
 //
 // The connections use the client's dialer, TLS, SASL, client ID, logger and broker hooks.
 //

@@ -4,6 +4,7 @@
 //
 //   - One commit is in flight at a time, and none includes a partition that the member has
 //     released, even if the request was prepared earlier.
+//   - No position is committed after the client has moved to another cluster.
 //   - A failed commit is retried for as long as the member owns the partition.
 //   - A delayed commit that overwrites a newer one is detected and corrected.
 //   - With KIP-848, the offsets of quiet partitions do not expire.
