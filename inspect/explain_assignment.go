@@ -14,6 +14,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/inspect/watch"
+	"github.com/groupkit/groupkit/internal/private"
 )
 
 // streamsAssignor is the protocol of Kafka Streams in a classic group.
@@ -38,23 +39,25 @@ func checkAssignment(group *Group, lastPoll *watch.Group, partitions []Partition
 	// Members of a share group share partitions, and adopt assignments while the group is stable.
 	hasOwners := current.Type != wire.TypeShare
 	var checks []explain.Check
-	unowned := map[rpc.PartitionID]bool{}
 	for _, v := range violationsIn(&current, topics) {
 		if !earlier[v] {
 			continue
 		}
 		p := rpc.PartitionID{Topic: v.Topic, Partition: v.Partition}
 		// RulePartition is ignored: the topic may be hidden, and a Streams task spans topics of any size.
+		// The unowned partitions of the lag replace RuleComplete.
 		switch {
-		case v.Rule == assign.RuleComplete:
-			unowned[p] = true
 		case v.Rule == assign.RuleOnce && hasOwners:
 			checks = append(checks, failedCheck(explain.CheckAssignment, explain.Certain, v.Detail))
 		case v.Rule == assign.RuleSubscription && hasOwners:
 			checks = append(checks, unsubscribedOwner(v, samples.advanced(p)))
 		}
 	}
-	owners := checkUnowned(group.Lag, unowned)
+	unowned := maps.Clone(private.Of(group.Lag))
+	for _, m := range lastPoll.Members {
+		deleteAssigned(unowned, m.Assigned)
+	}
+	owners := checkUnowned(unowned)
 	if topics := maybeHiddenFromLeader(&current, unowned); len(topics) > 0 {
 		owners.Do = fmt.Sprintf("Grant every member's principal DESCRIBE on %s. The members' subscriptions differ, and the group's leader cannot assign a topic that it may not describe. Then restart one member. If the partitions stay unassigned, and not on purpose (assign.Partial), check the group leader's log (--events).",
 			problem.FewOf(topics))
@@ -64,7 +67,7 @@ func checkAssignment(group *Group, lastPoll *watch.Group, partitions []Partition
 
 // maybeHiddenFromLeader returns the topics of unowned partitions to which some member does not subscribe.
 // That member may be the leader, whose own subscription needs no ACL for them.
-func maybeHiddenFromLeader(group *watch.Group, unowned map[rpc.PartitionID]bool) (hidden []string) {
+func maybeHiddenFromLeader(group *watch.Group, unowned unownedPartitions) (hidden []string) {
 	if group.Type != wire.TypeClassic {
 		return nil // the coordinator assigns
 	}
@@ -138,18 +141,14 @@ func unsubscribedOwner(v assign.Violation, isConsumed bool) explain.Check {
 }
 
 // checkUnowned returns the check for the partitions without an owner, of which there may be none.
-func checkUnowned(lag *GroupLag, unowned map[rpc.PartitionID]bool) explain.Check {
+func checkUnowned(unowned unownedPartitions) explain.Check {
 	if len(unowned) == 0 {
 		return passedCheck(explain.CheckOwners, "every partition has an owner")
 	}
 	var unconsumed int64
-	for _, row := range lag.Partitions {
-		switch {
-		case !unowned[row.id()]:
-		case row.Lag != nil:
-			unconsumed += *row.Lag
-		default:
-			unconsumed += uncommittedRecords(row)
+	for _, records := range unowned {
+		if records != nil {
+			unconsumed += *records
 		}
 	}
 	sorted := slices.SortedFunc(maps.Keys(unowned), rpc.PartitionID.Compare)
@@ -160,20 +159,12 @@ func checkUnowned(lag *GroupLag, unowned map[rpc.PartitionID]bool) explain.Check
 	return check
 }
 
-// uncommittedRecords returns the size of a partition without a committed offset, and otherwise 0.
-func uncommittedRecords(row PartitionLag) int64 {
-	if !row.Uncommitted || row.Start == nil || row.End == nil {
-		return 0
-	}
-	return *row.End - *row.Start
-}
-
 // neverOwnedBacklogs returns the backlogs of the excused partitions that have neither an owner nor a committed offset.
 func neverOwnedBacklogs(lag *GroupLag, excused map[rpc.PartitionID]bool, now time.Time) (found []explain.Observation) {
 	for _, row := range lag.Partitions {
-		size := uncommittedRecords(row)
-		if excused[row.id()] && row.Member == nil && size > 0 {
-			backlog := &explain.Backlog{Topic: row.Topic, Partition: row.Partition, Lag: size, Unconfirmed: true}
+		size := private.Of(lag)[row.id()]
+		if excused[row.id()] && row.Uncommitted && size != nil && *size > 0 {
+			backlog := &explain.Backlog{Topic: row.Topic, Partition: row.Partition, Lag: *size, Unconfirmed: true}
 			found = append(found, explain.Observation{At: now, Source: explain.SourcePoll, Backlog: backlog})
 		}
 	}

@@ -25,6 +25,7 @@ func factsOf(groupType string, members ...Member) *groupFacts {
 	for p := range int32(2) {
 		group.Lag.add(PartitionLag{Topic: "orders", Partition: p, Committed: new(int64(9)), End: new(int64(9)), Lag: new(int64), Age: new(watch.Millis)}, false)
 	}
+	findUnowned(&group)
 	f.described.Data = []Group{group}
 	polled := watchGroup(described{group: &group})
 	f.recorder = &poll.Recorder{Last: &polled, Seen: []explain.Observation{
@@ -119,12 +120,13 @@ func TestExplainValidatesTheAssignment(t *testing.T) {
 		{"two owners", "classic", twoOwners, nil, explain.InvalidAssignment, "orders[1] is assigned to both a and b"},
 		{"two owners with KIP-848", "consumer", twoOwners, nil, explain.InvalidAssignment, "both a and b"},
 		{"the owner does not subscribe", "classic", unsubscribed, nil, explain.InvalidAssignment, "b, which does not subscribe"},
-		{"nobody subscribes", "classic", unsubscribed[1:], nil, explain.InvalidAssignment, "b, which does not subscribe"},
+		{"nobody subscribes", "classic", []Member{ownerOf("b", "refunds", 0, 1)}, nil, explain.InvalidAssignment, "b, which does not subscribe"},
 		{"no owner", "classic", valid[:1], nil, explain.UnownedPartitions, `no member owns "orders-1"`},
 		{"no owner, same subscriptions", "classic", valid[:1], nil, explain.UnownedPartitions, "Otherwise restart one member"},
 		{"the leader may not describe the topic", "classic", mixed, nil, explain.UnownedPartitions, `principal DESCRIBE on "orders"`},
 		{"no leader with KIP-848", "consumer", mixed, nil, explain.UnownedPartitions, "Otherwise restart one member"},
 		{"a share group", "share", twoOwners, nil, explain.Fine, ""},
+		{"unassigned in a share group", "share", valid[:1], nil, explain.UnownedPartitions, `no member owns "orders-1"`},
 		{"a pattern", "consumer", []Member{ownerOf("a", "", 0, 1)}, nil, explain.Fine, "has an owner"},
 		{"a pattern in Streams", "classic", unsubscribed, func(g *Group) { g.Assignor = new("stream") }, explain.Fine, ""},
 		{"a huge partition number", "classic", []Member{ownerOf("a", "orders", 0, 1, 1<<31-1)}, nil, explain.Fine, ""},
@@ -135,6 +137,7 @@ func TestExplainValidatesTheAssignment(t *testing.T) {
 		f := factsOf(test.groupType, test.members...)
 		if test.afterPolling != nil {
 			test.afterPolling(f.groupWithLag())
+			findUnowned(f.groupWithLag())
 		}
 		if got := f.diagnose().Verdicts; len(got) != 1 || got[0].Cause != test.cause || !strings.Contains(fmt.Sprint(got), test.text) {
 			t.Errorf("%s: got %+v, want only %s with %q", test.name, got, test.cause, test.text)
@@ -209,6 +212,7 @@ func TestExplainWeighsAWarningByItsCause(t *testing.T) {
 func TestExplainCountsAPartitionThatNeverHadAnOwner(t *testing.T) {
 	f := factsOf("classic", ownerOf("a", "orders", 0))
 	f.described.Data[0].Lag.Partitions[1] = PartitionLag{Topic: "orders", Partition: 1, Uncommitted: true, Start: new(int64(20)), End: new(int64(520))}
+	findUnowned(f.groupWithLag())
 	d := f.diagnose()
 	if d.Progress == nil || d.Progress.Lag != 500 || d.Verdicts[0].Cause != explain.UnownedPartitions {
 		t.Errorf("got %v and %+v, want a lag of 500 in an unowned partition", d.Progress, d.Verdicts)

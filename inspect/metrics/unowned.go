@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/groupkit/groupkit/inspect"
-	"github.com/groupkit/groupkit/inspect/internal/wire"
+	"github.com/groupkit/groupkit/internal/private"
 	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
@@ -22,13 +22,7 @@ func (u unownedRecords) total() (sum int64) {
 // after returns the counts after a poll. A partition keeps its count if the poll cannot tell whether it has
 // such records, as during a rebalance.
 func (u unownedRecords) after(found inspect.Group) unownedRecords {
-	isEmpty := found.Members != nil && len(found.Members) == 0
-	if isEmpty || wire.OrEmpty(found.Type) == wire.TypeShare { // a share group's partitions have no owners
-		return nil
-	}
-	isStable := wire.OrEmpty(found.State) == "Stable"
-	lacksAssignment := slices.ContainsFunc(found.Members, func(m inspect.Member) bool { return m.Assigned == nil })
-	if !isStable || found.Members == nil || lacksAssignment || found.Lag == nil {
+	if found.Lag == nil || private.Of(found.Lag) == nil {
 		return u
 	}
 	counts := unownedRecords{}
@@ -42,11 +36,12 @@ func (u unownedRecords) after(found inspect.Group) unownedRecords {
 	}
 	for _, row := range found.Lag.Partitions {
 		key := topicpart.Of(row.Topic, row.Partition)
+		records, isUnowned := private.Of(found.Lag)[key]
 		switch {
-		case row.Member != nil, row.Committed != nil:
+		case !isUnowned, row.Committed != nil:
 			delete(counts, key)
-		case row.Uncommitted && !lacksLogOffsets(row):
-			counts[key] = max(*row.End-*row.Start, 0)
+		case records != nil:
+			counts[key] = *records
 		default:
 			counts[key] = u[key]
 		}

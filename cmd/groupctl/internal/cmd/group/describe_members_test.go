@@ -6,6 +6,8 @@ import (
 
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/output"
 	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/internal/private"
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 // membersShown renders the member table of a group.
@@ -75,36 +77,25 @@ func TestSeveralGroupsHaveAGroupColumn(t *testing.T) {
 }
 
 func TestDescribeListsUnownedPartitions(t *testing.T) {
-	lag := &inspect.GroupLag{Partitions: []inspect.PartitionLag{
-		{Topic: "former", Lag: new(int64(9)), Unsubscribed: true},
-		{Topic: "hidden"},
-		{Topic: "new", Uncommitted: true, Start: new(int64(3)), End: new(int64(10))},
-		{Topic: "orders", Partition: 0, Lag: new(int64(2000))},
-		{Topic: "orders", Partition: 1, Lag: new(int64(80))},
-		{Topic: "orders", Partition: 2, Lag: new(int64(5)), Member: new("a")},
-	}}
-	owner := inspect.Member{ID: "a", Topics: []string{"hidden", "new", "orders"}, Assigned: []inspect.TopicPartitions{{Topic: "orders", Partitions: []int32{2}}}}
-	for name, test := range map[string]struct {
-		kind, state string
-		members     []inspect.Member
-		isListed    bool
-	}{
-		"stable":                    {"classic", "Stable", []inspect.Member{owner}, true},
-		"rebalancing":               {"consumer", "Reconciling", []inspect.Member{owner}, false},
-		"empty":                     {"classic", "Empty", nil, false},
-		"a pattern matches nothing": {"consumer", "Stable", []inspect.Member{{ID: "a", Assigned: []inspect.TopicPartitions{}}}, false},
-		"a share group":             {"share", "Stable", []inspect.Member{owner}, false},
-		"an assignment is unknown":  {"classic", "Stable", []inspect.Member{owner, {ID: "b"}}, false},
-	} {
+	const table = "\n\nUNOWNED  PARTITIONS  WAITING\nhidden   0           0+\nnew      0           7\norders   0-1         2080\n\n"
+	some := map[topicpart.ID]*int64{
+		topicpart.Of("hidden", 0): nil,
+		topicpart.Of("new", 0):    new(int64(7)),
+		topicpart.Of("orders", 0): new(int64(2000)),
+		topicpart.Of("orders", 1): new(int64(80)),
+	}
+	for name, unowned := range map[string]map[topicpart.ID]*int64{"some": some, "none": {}, "unknown": nil} {
+		lag := &inspect.GroupLag{Partitions: []inspect.PartitionLag{{Topic: "orders"}}}
+		private.Set(lag, unowned)
+		isListed := len(unowned) > 0
 		for _, partitions := range []bool{false, true} {
 			var b strings.Builder
-			groups := []inspect.Group{{Group: "g", Type: &test.kind, State: &test.state, Members: test.members, Lag: lag}}
+			groups := []inspect.Group{{Group: "g", Lag: lag}}
 			if err := output.WriteTable(&b, false, func(t *output.Table) { groupTables(t, groups, partitions) }); err != nil {
 				t.Fatal(err)
 			}
-			const table = "\n\nUNOWNED  PARTITIONS  WAITING\nhidden   0           0+\nnew      0           7\norders   0-1         2080\n\n"
-			if got := b.String(); strings.Contains(got, table) != test.isListed || strings.Contains(got, "UNOWNED") != test.isListed {
-				t.Errorf("%s: want the table of unowned partitions = %t, got:\n%s", name, test.isListed, got)
+			if got := b.String(); strings.Contains(got, table) != isListed || strings.Contains(got, "UNOWNED") != isListed {
+				t.Errorf("%s: want the table of unowned partitions = %t, got:\n%s", name, isListed, got)
 			}
 		}
 	}

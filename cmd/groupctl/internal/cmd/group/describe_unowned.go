@@ -1,11 +1,14 @@
 package group
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/output"
 	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/internal/private"
+	"github.com/groupkit/groupkit/internal/topicpart"
 )
 
 // unownedTable lists the subscribed partitions that no member owns, with one row per topic.
@@ -31,29 +34,21 @@ type unownedTopic struct {
 	suffix     string // "+" if that is unknown for a partition
 }
 
-// unownedIn returns nothing if the assignment is unknown or changing, or for a share group, whose partitions have no owners.
+// unownedIn returns nothing if the assignment is unknown or changing.
 func unownedIn(g inspect.Group) (topics []unownedTopic) {
-	lacksAssignment := slices.ContainsFunc(g.Members, func(m inspect.Member) bool { return m.Assigned == nil })
-	hasTopics := slices.ContainsFunc(g.Members, func(m inspect.Member) bool { return len(m.Topics) > 0 || len(m.Assigned) > 0 })
-	isSettled := output.OptionalName(g.State) == "Stable" && hasTopics && !lacksAssignment
-	if !isSettled || output.OptionalName(g.Type) == "share" || g.Lag == nil {
+	if g.Lag == nil {
 		return nil
 	}
-	for _, p := range g.Lag.Partitions {
-		if p.Member != nil || p.Unsubscribed {
-			continue
-		}
+	unowned := private.Of(g.Lag)
+	for _, p := range slices.SortedFunc(maps.Keys(unowned), topicpart.ID.Compare) {
 		if len(topics) == 0 || topics[len(topics)-1].name != p.Topic {
 			topics = append(topics, unownedTopic{name: p.Topic})
 		}
 		topic := &topics[len(topics)-1]
 		topic.partitions = append(topic.partitions, p.Partition)
-		switch {
-		case p.Lag != nil:
-			topic.waiting += *p.Lag
-		case p.Uncommitted && p.Start != nil && p.End != nil:
-			topic.waiting += max(*p.End-*p.Start, 0)
-		default:
+		if records := unowned[p]; records != nil {
+			topic.waiting += *records
+		} else {
 			topic.suffix = "+"
 		}
 	}
