@@ -28,7 +28,8 @@
 // would be a coincidence, and otherwise [Possible]. Verdicts are sorted by confidence, and then by
 // the number of rebalances that they explain. Rebalances without a known cause count as
 // [Unexplained]. The verdict is [Fine] if nothing happened, if members only joined, left or
-// restarted, or if member.Config.AutoBalance moved partitions.
+// restarted, if member.Config.AutoBalance moved partitions, or if the coordinator raised the epoch of an unchanged
+// KIP-848 group, as after a reassignment of replicas.
 //
 // If the offsets log lacks a part of the [Period], [Diagnosis.Unknown] names that part, and Fine is not
 // Certain. The oldest remaining generation still counts. A reason that the leader announced explains a rebalance

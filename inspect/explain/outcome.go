@@ -248,9 +248,9 @@ func describeRequested(h *history, n int) string {
 }
 
 // areFrequent reports whether ordinary rebalances are frequent enough to need
-// attention. AutoBalance limits its own frequency.
+// attention. AutoBalance limits its own frequency, and the coordinator's epochs interrupt no member.
 func (f outcomes) areFrequent() bool {
-	others := slices.DeleteFunc(slices.Clone(f.rebalances), (*rebalance).isForLoad)
+	others := slices.DeleteFunc(slices.Clone(f.rebalances), func(r *rebalance) bool { return r.isForLoad() || r.isByCoordinator() })
 	n := len(others)
 	return n > maxOrdinary && others[n-1].at.Sub(others[0].at) < time.Duration(n-1)*restartWithin
 }
