@@ -12,8 +12,8 @@ import (
 const maxGenerationBatch = 1000
 
 // readGenerations reads one partition of __consumer_offsets for the generations
-// of classic groups that have not rebalanced since monitoring began. No request
-// returns them. Each group is tried once; the result is false if none is left.
+// of classic groups that no event has shown. No request returns them. Each group
+// is tried once per generation; the result is false if none is left.
 func (e *Exporter) readGenerations(ctx context.Context) bool {
 	names := e.withoutGeneration()
 	if len(names) == 0 {
@@ -25,7 +25,7 @@ func (e *Exporter) readGenerations(ctx context.Context) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, found := range answer.Data {
-		if g := e.groups[found.Group]; g != nil && g.generation == nil {
+		if g := e.groups[found.Group]; g != nil && g.generation == nil && g.searched {
 			g.generation = found.Generation
 		}
 	}
