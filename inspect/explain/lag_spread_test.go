@@ -46,7 +46,7 @@ func TestLagSpreadCountsPartitionsWithoutAnOwner(t *testing.T) {
 		{Backlog: &Backlog{Topic: "orders", Owner: &a.MemberRef, Lag: 3}},
 		{Backlog: &Backlog{Topic: "orders", Partition: 1, Lag: 147}},
 	}
-	if got := lagSpreadOf(h).clauses(); len(got) != 1 || !strings.Contains(got[0], "holds 2% of the lag") {
+	if got := lagSpreadOf(h, h.backlogs).clauses(); len(got) != 1 || !strings.Contains(got[0], "holds 2% of the lag") {
 		t.Errorf("got %q, want a share of 2%%", got)
 	}
 }
