@@ -244,6 +244,10 @@ func (d *day) perform(words []string) {
 	case "replace":
 		each(func(pair string) {
 			old, new, _ := strings.Cut(pair, "=")
+			if old == new {
+				old = "former " + new
+				d.members[old] = d.members[new]
+			}
 			d.join(new)
 			d.after(down, func() { d.leave(old) })
 		})

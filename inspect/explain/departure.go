@@ -240,8 +240,11 @@ func (c departureClassifier) outlived(d *departure) bool {
 	return len(times) > 0 && times[len(times)-1].After(d.successor.at.Add(2*time.Second))
 }
 
+// overlapsBriefly reports whether a member departed just after its successor had joined. A crashed process
+// restarts early in its session, so that suggests a graceful replacement.
+func (d *departure) overlapsBriefly() bool { return d.rebalance.apart(d.successor) <= defaultHeartbeat }
+
 // mayHaveExpired reports whether a member with a successor can have been silent for a whole session.
-// A crashed process restarts early in its session, so a brief overlap suggests a graceful replacement.
 func (c departureClassifier) mayHaveExpired(d *departure) bool {
 	var alive time.Time
 	if d.began != nil {
@@ -252,7 +255,7 @@ func (c departureClassifier) mayHaveExpired(d *departure) bool {
 	}
 	session := cmp.Or(c.sessionOf(d.member), defaultSession)
 	wasSilent := d.rebalance.at.Sub(alive) >= session*8/10
-	return wasSilent && d.rebalance.apart(d.successor) > defaultHeartbeat
+	return wasSilent && !d.overlapsBriefly()
 }
 
 func (d *departure) addEvidence(at time.Time, source Source, text string) {

@@ -21,8 +21,8 @@
 //
 // Rolling restarts are identified first, because a deployment makes every member leave. A client is
 // reported as leaving repeatedly only if it leaves at least three times, and more often than the
-// other clients. Leaving during a shutdown of the whole group does not count. The restart of a
-// static member counts as leaving, even if it causes no rebalance.
+// other clients. Leaving during a shutdown of the whole group, or after a successor has joined, does
+// not count. The restart of a static member counts as leaving, even if it causes no rebalance.
 //
 // A verdict is [Certain] if the observations rule out every other cause, [Likely] if another cause
 // would be a coincidence, and otherwise [Possible]. Verdicts are sorted by confidence, and then by
