@@ -21,7 +21,7 @@ type Explaining struct {
 	// then reports an error, and cannot confirm that the group is healthy.
 	Stop <-chan struct{}
 	// Since is how far back to read __consumer_offsets and the members' event logs. 0 means one
-	// hour.
+	// hour. Up to two minutes of earlier commits are read too, to explain a rebalance at the start.
 	Since time.Duration
 	// Until, if it is in the past, ends the period, and Since counts back from it. Explain then seeks to that time in
 	// __consumer_offsets, and diagnoses only rebalances: it does not poll, or check lag and brokers. If it finds

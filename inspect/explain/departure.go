@@ -410,9 +410,6 @@ func (obs *observations) commitSource() Source {
 	return SourcePoll
 }
 
-// commitsWithin is how far before a rebalance commits are considered.
-const commitsWithin = 2 * time.Minute
-
 func sameAssignment(r *rebalance, m watch.Member) bool {
 	previous := r.memberBefore(m.ID)
 	return previous != nil && reflect.DeepEqual(previous.Assigned, m.Assigned)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/groupkit/groupkit/inspect/internal/progress"
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/internal/topicpart"
 )
@@ -91,9 +92,9 @@ func commitRate(commits []Observation) (rate float64, isKnown bool) {
 }
 
 // assignedSince returns when a member got the assignment that it had before r,
-// at most commitsWithin earlier.
+// at most [progress.CommitsWithin] earlier.
 func (h *history) assignedSince(m watch.Member, r *rebalance) time.Time {
-	since := r.at.Add(-commitsWithin)
+	since := r.at.Add(-progress.CommitsWithin)
 	for _, earlier := range h.rebalances {
 		if earlier == r {
 			break

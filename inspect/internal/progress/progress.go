@@ -60,6 +60,9 @@ func (p Position) Blocked() bool {
 // single offset is taken for a transaction marker, which many clients never commit past.
 func HasRecords(from, to int64) bool { return to-from > 1 }
 
+// CommitsWithin is how far before a member's removal its commits show whether it left, or its session expired.
+const CommitsWithin = 2 * time.Minute
+
 // Abandoned is how long a partition must have no owner for its stall to end. It exceeds the five
 // minutes for which Kubernetes delays the restart of a crashing process.
 const Abandoned = 10 * time.Minute
