@@ -286,7 +286,7 @@ func (e *Engine) setLeaderLocked(g *consumerGroup, leader string) {
 		text = fmt.Sprintf("%s replaces %s as the leader of %s, because the coordinator picks one of the remaining members.", leader, g.leader, g.name)
 	}
 	g.failedOver = 0
-	if former := g.elected; former != nil && (former.condition == Killed || former.condition == CutOff) {
+	if former := g.elected; former != nil && former.condition != Stopped { // it may have reconnected too late
 		g.failedOver = e.version
 	}
 	g.leader = leader
