@@ -78,8 +78,8 @@ function redraw(place, ...children) {
 }
 
 // row returns a table row that shows a leader and the brokers that can take over.
-function row({key, name, leader, replicas, inSync, eligible = ['up']}) {
-  return make('tr', {data: {row: key}}, make('th', {scope: 'row', title: name}, make('span', {className: 'name', textContent: name}), leader == null ? make('small', {className: 'bad', textContent: 'no leader'}) : null),
+function row({key, name, leader, replicas, inSync, eligible = ['up'], role = 'leader'}) {
+  return make('tr', {data: {row: key}}, make('th', {scope: 'row', title: name}, make('span', {className: 'name', textContent: name}), leader == null ? make('small', {className: 'bad', textContent: `no ${role}`}) : null),
     state.brokers.map(b => {
       const [className, text] = b.id == leader ? ['mark leads', 'leader'] : !replicas.includes(b.id) ? []
         : eligible.includes(b.condition) && inSync.includes(b.id) ? ['mark', 'eligible'] : ['mark barred', 'not eligible'];
@@ -96,7 +96,7 @@ function drawBrokers() {
       make('b', {textContent: b.id}), make('small', {className: 'bad'}, b.condition == 'up' ? [] : shortened(b.condition, b.condition == 'disconnected' && 'cut off')))))),
     part('KRaft quorum', [{key: 'controller', name: 'Controller', leader: state.brokers.find(b => b.controller)?.id, replicas: all, inSync: all, eligible: ['up', 'starting']}]),
     part('Partition leaders', state.partitions.map(p => ({...p, key: `${p.topic}-${p.number}`, name: `${p.topic}-${p.number}`}))),
-    part('Group coordinators', state.groups.map(g => ({...g, key: `group ${g.name}`, leader: g.coordinator}))),
+    part('Group coordinators', state.groups.map(g => ({...g, key: `group ${g.name}`, leader: g.coordinator, role: 'coordinator'}))),
     make('tfoot', {}, make('tr', {}, make('td'), state.brokers.map(b => make('td', {}, switches(b.condition, {broker: b.id}))))));
 }
 
@@ -112,6 +112,13 @@ const memberOf = group => m => make('li', {className: m.condition == 'up' ? '' :
   make('span', {className: 'lanes'}, m.partitions.map(number => lane(group, number))),
   make('span', {className: 'switches'}, switches(m.condition, {member: m.name})));
 
+// choose changes a group's assignor. Until the engine has responded, its updates must not reset the list.
+async function choose(group, list) {
+  list.pending = (list.pending ?? 0) + 1;
+  await act({do: 'assignor', group, to: list.value});
+  list.pending--;
+}
+
 // A group's form is reused while its members change, so that typing is not interrupted.
 const sections = new Map();
 function sectionOf(group) {
@@ -120,7 +127,7 @@ function sectionOf(group) {
     make('ol', {className: 'path', ariaLabel: 'How its coordinator is found'}), make('ul', {className: 'members'}),
     make('div', {className: 'row'}, make('button', {textContent: 'Add a member', onclick: () => act({do: 'add', group: name})}),
       make('form', {className: 'row', onsubmit: event => { event.preventDefault(); act({do: 'rename', group: name, to: input.value.trim()}); }}, input, make('button', {textContent: 'Rename'})),
-      make('label', {}, 'Assignor ', make('select', {onchange: event => act({do: 'assignor', group: name, to: event.target.value})},
+      make('label', {}, 'Assignor ', make('select', {onchange: event => choose(name, event.target)},
         assignors.map(a => make('option', {textContent: a}))))));
   sections.set(name, section);
   return section;
@@ -133,7 +140,8 @@ function drawGroups() {
   all.forEach((section, i) => { if (place.children[i] != section) place.insertBefore(section, place.children[i] ?? null); });
   if (focused >= 0 && !place.contains(document.activeElement)) all[focused]?.querySelector('input').focus(); // it was renamed
   state.groups.forEach((g, i) => {
-    all[i].querySelector('select').value = g.assignor;
+    const list = all[i].querySelector('select');
+    if (!list.pending) list.value = g.assignor;
     const coordinator = state.brokers.find(b => b.id == g.coordinator);
     all[i].querySelector('.path').replaceChildren(...[g.name, `hash ${g.hash}`, `partition ${g.partition} of ${g.of} of __consumer_offsets`,
       !coordinator ? 'no leader, so no coordinator' : `led by broker ${coordinator.id}, ${coordinator.condition == 'up' ? 'the coordinator' : `which is ${coordinator.condition}`}`].map(textContent => make('li', {textContent})));
@@ -166,7 +174,8 @@ const sentence = event => make('li', {data: {about: event.about}}, make('time', 
 
 $('#unclean').onchange = event => act({do: 'unclean', on: event.target.checked});
 $('#prefer').onclick = () => act({do: 'prefer'});
-$('#second').onclick = () => act({do: 'group', group: ['audit', 'search', 'billing'].find(name => !state.groups.some(g => g.name == name)) ?? 'another'});
+const unusedName = () => ['audit', 'search', 'billing'].find(name => !state.groups.some(g => g.name == name)) ?? 'another';
+$('#second').onclick = event => once({do: 'group', group: unusedName()})(event);
 $('#go').onclick = once({do: 'go'});
 $('#dismiss').onclick = dismiss;
 addEventListener('keydown', event => { if (event.key == 'Escape') dismiss(); });
