@@ -20,6 +20,7 @@ import (
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/cmd/root"
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
 	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/internal/testutil/capture"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
@@ -41,7 +42,8 @@ func commandTree() *cobra.Command { return root.NewCommand(session.New(session.E
 // runIn runs a command line and captures its output. A nil env.Getenv means an empty environment.
 func runIn(t *testing.T, env session.Environment, args ...string) outcome {
 	t.Helper()
-	var stdout, stderr bytes.Buffer
+	var stdout bytes.Buffer
+	var stderr capture.Log // the client's goroutines write warnings too
 	env.Stdout, env.Stderr = &stdout, &stderr
 	env.Getenv = withoutDefaultProfiles(env.Getenv)
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)

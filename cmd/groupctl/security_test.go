@@ -158,7 +158,7 @@ func TestEncodingOfANonASCIIPassword(t *testing.T) {
 	})
 }
 
-// This test uses real sockets, because TLS connections do not use Environment.Dial.
+// This test uses real sockets.
 func TestConnectingWithTLS(t *testing.T) {
 	authority, other := kafkatest.NewAuthority(t), kafkatest.NewAuthority(t)
 	listener := func(hosts ...string) *tls.Config {

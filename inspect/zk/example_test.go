@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"net"
 	"time"
 
 	"github.com/groupkit/groupkit/inspect/zk"
@@ -30,4 +31,16 @@ func ExampleWatch() {
 			fmt.Println("broker", *event.To, "is the controller;", event.Missed, "elections were not seen")
 		}
 	}
+}
+
+func ExampleDialer() {
+	// A tunnel, such as that of ssh -L 12181:zk-1:2181, leads to the server.
+	tunnel := func(ctx context.Context, network, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, network, "localhost:12181")
+	}
+	answer, err := zk.Controller(context.Background(), "zk-1:2181", zk.Dialer(tunnel))
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("brokers", answer.Data.ZooKeeper.Brokers)
 }

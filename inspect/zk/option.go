@@ -5,18 +5,21 @@ import (
 	"crypto/tls"
 	"net"
 	"time"
+
+	"github.com/groupkit/groupkit/internal/kgox"
 )
 
 // Option configures the ZooKeeper connection. The default is plaintext without authentication.
 type Option func(*options)
 
 type options struct {
+	dialer kgox.DialFunc
 	tls    *tls.Config // nil for plaintext
 	digest []byte      // user:password, or nil for no authentication
 }
 
 func optionsFrom(given []Option) options {
-	var o options
+	o := options{dialer: new(net.Dialer).DialContext}
 	for _, option := range given {
 		option(&o)
 	}
@@ -41,15 +44,22 @@ func Digest(user, password string) Option {
 	return func(o *options) { o.digest = []byte(user + ":" + password) }
 }
 
+// Dialer opens the connections with dial instead of a [net.Dialer], for example through a proxy. dial must not be
+// nil. It gets each server's host:port unresolved, and must return when ctx is done. [TLS] is applied to the
+// connections that it returns.
+func Dialer(dial func(ctx context.Context, network, address string) (net.Conn, error)) Option {
+	return func(o *options) { o.dialer = dial }
+}
+
 // dial connects, including any TLS handshake, before until and while ctx is not
 // done.
 func (o *options) dial(ctx context.Context, network, address string, until time.Time) (net.Conn, error) {
-	dialer := &net.Dialer{Deadline: until}
+	ctx, cancel := context.WithDeadline(ctx, until)
+	defer cancel()
 	if o.tls == nil {
-		return dialer.DialContext(ctx, network, address)
+		return o.dialer(ctx, network, address)
 	}
-	secured := tls.Dialer{NetDialer: dialer, Config: o.tls}
-	return secured.DialContext(ctx, network, address)
+	return kgox.OverTLS(o.dialer, o.tls.Clone)(ctx, network, address)
 }
 
 // transport describes the connection type for error messages.

@@ -23,6 +23,7 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/integration/internal/subprocess"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/sockstest"
 )
 
 // zooKeeperSecrets are the certificates of ZooKeeper and its clients.
@@ -38,7 +39,7 @@ func newZooKeeperSecrets(t *testing.T) zooKeeperSecrets {
 	authority := kafkatest.NewAuthority(t)
 	var s zooKeeperSecrets
 	s.server.Authorities = authority.PEM
-	s.server.Certificate, s.server.Key = authority.Issue(t, "zookeeper", "127.0.0.1", "localhost")
+	s.server.Certificate, s.server.Key = authority.Issue(t, "zookeeper", "127.0.0.1", "localhost", "zookeeper.invalid")
 	certificate, key := authority.Issue(t, "ops")
 	pair, err := tls.X509KeyPair(certificate, key)
 	if err != nil {
@@ -96,6 +97,12 @@ func (s zooKeeperSecrets) readOverTLS(t *testing.T, c *cluster.Cluster) {
 	out, err := exec.CommandContext(t.Context(), g.Path, command...).CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "1,2,3") {
 		t.Errorf("got %v, %s; want the brokers 1,2,3", err, out)
+	}
+	proxy := &sockstest.Proxy{Hosts: map[string]string{"zookeeper.invalid:2182": c.ZooKeeperTLS()}}
+	proxied := append(command, "--zookeeper", "zookeeper.invalid:2182", "--proxy", "socks5://"+kafkatest.Listen(t, proxy.Serve))
+	out, err = exec.CommandContext(t.Context(), g.Path, proxied...).CombinedOutput()
+	if err != nil || !strings.Contains(string(out), "1,2,3") {
+		t.Errorf("through a proxy: got %v, %s; want the brokers 1,2,3", err, out)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()

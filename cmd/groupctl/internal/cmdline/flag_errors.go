@@ -42,6 +42,7 @@ func FlagError(command *cobra.Command, args []string, err error) error {
 			return exit.Usagef("unknown flag --group; pass the group as an argument: '%s GROUP'%s", commandForGroup(command), help)
 		}
 		if letters := unknown.GetSpecifiedShortnames(); letters != "" {
+			letters, _, _ = strings.Cut(letters, "=") // the value of -proxy=… can have a password
 			if name = "-" + unknown.GetSpecifiedName(); "-"+letters != name {
 				name += " in -" + letters
 			}

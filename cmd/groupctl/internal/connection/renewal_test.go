@@ -46,7 +46,7 @@ func connectorWith(t *testing.T, flags securityFlags) (_ *Connector, _ clientfil
 // passwordCheck returns a function that checks the password of a new login, and the number of warnings so far.
 func passwordCheck(t *testing.T, file string) func(want string, warnings int) {
 	c, config, stderr := connectorWith(t, securityFlags{mechanism: "plain", user: "ops", passwordFile: file})
-	mechanism, err := c.saslMechanism(t.Context(), config, "")
+	mechanism, err := c.saslMechanism(t.Context(), config, nil, "")
 	check(t, err)
 	return func(want string, warnings int) {
 		t.Helper()
@@ -104,7 +104,7 @@ func TestRenewalOfTheClientSecret(t *testing.T) {
 	}))
 	defer server.Close()
 	config := clientfile.Config{Credentials: clientfile.Credentials{User: "ops", Password: "first"}, OAuth: clientfile.OAuth{Endpoint: server.URL}}
-	mechanism, err := oauthBearer(config, func() string { return "second" })
+	mechanism, err := new(Connector).oauthBearer(config, nil, func() string { return "second" })
 	check(t, err)
 	if _, got, err := mechanism.Authenticate(t.Context(), ""); !strings.Contains(string(got), "for-second") {
 		t.Errorf("got %q and %v, want a token for the second secret", got, err)

@@ -1,18 +1,16 @@
 package connection
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"net"
-	"time"
 
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/clientfile"
 )
 
 // A tlsSource returns the TLS configuration for a new connection. It is safe for concurrent use.
+// With kgo.DialTLSConfig, the trusted certificates could not change.
 type tlsSource func() *tls.Config
 
 // newTLSSource checks the certificates, and follows their renewals. report gets the renewals that cannot be used.
@@ -45,14 +43,6 @@ func newTLSSource(c clientfile.Config, report func(error)) (tlsSource, error) {
 		}
 		return config
 	}, nil
-}
-
-// dialer replaces kgo.DialTLSConfig, with which the trusted certificates could not change.
-func (source tlsSource) dialer(timeout time.Duration) func(ctx context.Context, network, address string) (net.Conn, error) {
-	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: timeout}, Config: source()}
-		return dialer.DialContext(ctx, network, address)
-	}
 }
 
 // rootsOf returns the source of the trusted certificates, which yields nil for the system's.

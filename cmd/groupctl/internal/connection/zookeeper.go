@@ -4,9 +4,10 @@ import (
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/clientfile"
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/inspect/zk"
+	"github.com/groupkit/groupkit/internal/kgox"
 )
 
-// ZooKeeperOptions converts the TLS and user flags to options for a ZooKeeper connection. It rejects
+// ZooKeeperOptions converts the proxy, TLS and user flags to options for a ZooKeeper connection. It rejects
 // --config, which describes only broker connections.
 func (c *Connector) ZooKeeperOptions() ([]zk.Option, error) {
 	f := &c.security
@@ -20,7 +21,11 @@ func (c *Connector) ZooKeeperOptions() ([]zk.Option, error) {
 	if err := c.applyTLS(&config); err != nil {
 		return nil, err
 	}
-	var options []zk.Option
+	dial, err := c.Dialer(kgox.DialTimeout)
+	if err != nil {
+		return nil, err
+	}
+	options := []zk.Option{zk.Dialer(dial)}
 	if config.TLS {
 		secured, err := newTLSSource(config, c.warnOfRenewal)
 		if err != nil {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -93,12 +94,16 @@ anything else that you are not authorized to see.`,
 }
 
 func runInTerminal(ctx context.Context, s *session.Session, run Runner, brokers []string) error {
+	dial, err := s.Connector().Dialer(3 * time.Second)
+	if err != nil && len(brokers) > 0 { // the embedded cluster needs no dialer
+		return err
+	}
 	// A closed pipe, as with head, must not prevent the cleanup on a real cluster.
 	signal.Ignore(syscall.SIGPIPE)
 	seen, err := runTour(ctx, tourOptions{
 		Brokers:  brokers,
 		Reach:    s.Timeout(),
-		Dial:     s.Dial,
+		Dial:     dial,
 		Groupctl: inProcess(run, s),
 		Out:      s.Stdout,
 		Colour:   output.IsTerminal(s.Stdout) && s.Getenv("NO_COLOR") == "" && s.Getenv("TERM") != "dumb",

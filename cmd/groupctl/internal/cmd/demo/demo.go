@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"time"
 
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/playground"
@@ -19,7 +18,7 @@ type tourOptions struct {
 	Brokers []string
 	// Reach is the timeout for connecting to a real cluster.
 	Reach time.Duration
-	// Dial connects to real brokers; nil means TCP.
+	// Dial connects to real brokers.
 	Dial playground.Dialer
 	// Groupctl runs the inspector's commands.
 	Groupctl groupctlFunc
@@ -75,11 +74,7 @@ func open(ctx context.Context, options tourOptions) (*playground.Engine, error) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, options.Reach)
 	defer cancel()
-	dial := options.Dial
-	if dial == nil {
-		dial = (&net.Dialer{Timeout: 3 * time.Second}).DialContext
-	}
-	return playground.On(ctx, options.Brokers, dial)
+	return playground.On(ctx, options.Brokers, options.Dial)
 }
 
 // tour prints the initial state, runs all steps and returns their number.

@@ -64,8 +64,9 @@ Exit codes:
      broker does not respond. Listing a fenced broker or an offline partition is not an error.
 
 Connections are plaintext unless you pass --tls. Use --sasl to authenticate, or --config to
-reuse the properties file that Kafka's tools take as --command-config. Passwords come from
-a file or the environment, never from a flag.
+reuse the properties file that Kafka's tools take as --command-config. Kafka's passwords come
+from a file or the environment, never from a flag. To reach a private cluster, run
+'ssh -D 1080 HOST' and pass --proxy socks5://localhost:1080.
 
 Durations are written as 90s, 2d12h or PT2H. Times are written as 2026-01-31T12:00:00+05:30, as
 a date, or as a duration ago, and are UTC unless they have a zone.
