@@ -23,7 +23,7 @@ import (
 //
 // Later records can finish before an earlier one fails and is redelivered. It
 // is therefore not safe to ignore records below the highest offset that you
-// have stored. Deduplicate each record instead, for example by its [Origin].
+// have stored. Deduplicate each record instead, by its [Origin] and timestamp.
 //
 // With [Member.RunPartitions], a partition's next call waits for the Acks of
 // the previous one, because state cannot be rewound. In a transform of package

@@ -46,8 +46,8 @@ func main() {
 	}
 }
 
-// write stands in for a bulk insert. Make yours idempotent, for example with topic, partition and
-// offset as the key: records are redelivered after a failed flush or a crash.
+// write stands in for a bulk insert. Make yours idempotent, for example with topic, partition, offset and
+// timestamp as the key. Records are redelivered after a failed flush or a crash, and a restored log reuses offsets.
 func write(_ context.Context, records []*kgo.Record) error {
 	out := bufio.NewWriter(os.Stdout)
 	for _, record := range records {
