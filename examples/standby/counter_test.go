@@ -1,20 +1,33 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"maps"
 	"os"
+	"reflect"
 	"testing"
+	"testing/synctest"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/examples/internal/checkpoint"
 	"github.com/groupkit/groupkit/member"
 )
 
+func openCounter(dir string, k key, clusterID string) *counter {
+	from := source{clusterID: func(context.Context) (string, error) { return clusterID, nil }}
+	return newCounter(newJournal(dir, k, 0, 0), from, slog.New(slog.DiscardHandler))
+}
+
 func TestCounterStaysExactThroughATakeover(t *testing.T) {
+	synctest.Test(t, takeOverACounter) // so that no pause makes Handle read the log
+}
+
+func takeOverACounter(t *testing.T) {
 	ctx, dir := t.Context(), t.TempDir()
-	open := func() *counter { return newCounter(newJournal(dir, firstOrders, 0, 0), slog.New(slog.DiscardHandler)) }
+	open := func() *counter { return openCounter(dir, firstOrders, "east") }
 	start := func(c *counter, fence, want int64) {
 		t.Helper()
 		if got, err := c.Start(ctx, member.FencingToken{Number: fence}); got != want || err != nil {
@@ -34,13 +47,16 @@ func TestCounterStaysExactThroughATakeover(t *testing.T) {
 	}
 
 	start(owner, 1, member.Committed)
-	handle(owner, records[:1], nil)
+	if err := owner.write(ctx, change{Keys: [][]byte{records[0].Key}, Next: 1}); err != nil {
+		t.Fatal(err)
+	}
 	handle(owner, records[:2], nil) // a retry after a write whose result was lost
 	if _, err := standby.Start(ctx, member.FencingToken{Number: 1}); err == nil {
 		t.Error("Start accepted the owner's token, want a stale token")
 	}
 	start(standby, 2, 2)
 	handle(owner, records[2:], errFenced)
+	standby.handled = checkpoint.After(records[1]) // there is no log to read
 	handle(standby, records[2:], nil)
 
 	want := map[string]int64{"a": 2, "\xff": 1}
@@ -52,7 +68,7 @@ func TestCounterStaysExactThroughATakeover(t *testing.T) {
 }
 
 func TestCounterIgnoresAWriteThatLostItsLastByte(t *testing.T) {
-	c := newCounter(newJournal(t.TempDir(), firstOrders, 0, 0), slog.New(slog.DiscardHandler))
+	c := openCounter(t.TempDir(), firstOrders, "east")
 	if _, err := c.Start(t.Context(), member.FencingToken{Number: 1}); err != nil {
 		t.Fatal(err)
 	}
@@ -69,5 +85,37 @@ func TestCounterIgnoresAWriteThatLostItsLastByte(t *testing.T) {
 	}
 	if err := c.Handle(t.Context(), []*kgo.Record{record}); err != nil || c.total != 1 {
 		t.Errorf("the retry returned %v with a total of %d, want nil and 1", err, c.total)
+	}
+}
+
+func TestCounterReadsStoredJournals(t *testing.T) {
+	const claim = "#\n" + `{"writer":"w","fence":1}` + "\n"
+	for line, want := range map[string]checkpoint.Checkpoint{
+		`{"writer":"w","keys":["YQ=="],"next":7}`:                  {Next: 7},
+		`{"writer":"w","keys":["YQ=="],"next":7,"timestamp":1000}`: {Next: 7, Timestamp: new(int64(1000))},
+	} {
+		c := openCounter(t.TempDir(), firstOrders, "east")
+		if err := os.WriteFile(c.journal.path, []byte(claim+"#\n"+line+"\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.Start(t.Context(), member.FencingToken{Number: 2}); err != nil || !reflect.DeepEqual(c.handled, want) {
+			t.Errorf("%s: got %+v and the error %v, want %+v", line, c.handled, err, want)
+		}
+		if err := c.Handle(t.Context(), []*kgo.Record{{Offset: 6}}); !errors.Is(err, checkpoint.ErrRewound) {
+			t.Errorf("%s: Handle returned %v for offset 6, want ErrRewound", line, err)
+		}
+	}
+}
+
+func TestCounterTellsAMirrorFromARecreatedTopic(t *testing.T) {
+	dir := t.TempDir()
+	for i, step := range []struct {
+		cluster string
+		want    error
+	}{{"east", nil}, {"west", checkpoint.ErrOtherCluster}, {"east", nil}} {
+		c := openCounter(dir, key{firstOrders.Partition, [16]byte{byte(i)}}, step.cluster)
+		if _, err := c.Start(t.Context(), member.FencingToken{Number: 1}); !errors.Is(err, step.want) {
+			t.Errorf("topic %d in cluster %s: Start returned %v, want %v", i, step.cluster, err, step.want)
+		}
 	}
 }

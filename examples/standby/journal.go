@@ -8,17 +8,22 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
+
+	"github.com/groupkit/groupkit/examples/internal/checkpoint"
 )
 
 // A change is a line of a journal: a claim of the partition if it has a Fence, and otherwise a counted batch.
 type change struct {
-	Writer string   `json:"writer"`
-	Fence  int64    `json:"fence,omitempty"`
-	Keys   [][]byte `json:"keys,omitempty"`
-	Next   int64    `json:"next,omitempty"` // the offset after the batch
+	Writer    string   `json:"writer"`
+	Fence     int64    `json:"fence,omitempty"`
+	Keys      [][]byte `json:"keys,omitempty"`
+	Next      int64    `json:"next,omitempty"`      // the offset after the batch
+	Timestamp *int64   `json:"timestamp,omitempty"` // of the batch's last record, in Unix milliseconds
 }
 
 // A journal is a partition's append-only file, which the processes of one machine share. It lets the example run
@@ -33,6 +38,20 @@ type journal struct {
 func newJournal(dir string, k key, loadDelay, writeDelay time.Duration) *journal {
 	name := fmt.Sprintf("%s-%x-%d", k.Topic, k.topicID, k.Number)
 	return &journal{path: filepath.Join(dir, name), loadDelay: loadDelay, writeDelay: writeDelay}
+}
+
+// claimCluster ties the journal's directory to the first cluster that uses it.
+func (j *journal) claimCluster(id string) error {
+	dir := filepath.Dir(j.path)
+	name := url.QueryEscape(id) + ".cluster"
+	claims, err := fs.Glob(os.DirFS(dir), "*.cluster")
+	if err != nil {
+		return err
+	}
+	if len(claims) > 0 && !slices.Contains(claims, name) {
+		return fmt.Errorf("%w; to count from zero, choose another directory with -store", checkpoint.ErrOtherCluster)
+	}
+	return os.WriteFile(filepath.Join(dir, name), nil, 0o600)
 }
 
 func (j *journal) append(ctx context.Context, c change) error {

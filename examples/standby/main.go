@@ -13,7 +13,8 @@
 //	placement.go  runs on the leader: promotes copies, and places standbys
 //	messages.go   the formats of JoinData and Plan.Data
 //
-// counter.go and journal.go stand in for your state and your database.
+// counter.go and journal.go stand in for your state and your database. They stop counting if the log was rewound, or
+// if the store is from another cluster. A journal cannot be repaired, so choose another -store then.
 //
 // Members report their copies in JoinData. The leader's OnPlan gives a lost member's partitions to their copies, and
 // names new standbys in Plan.Data. Warm moves then restore the balance. Start still fences and catches up, so state
@@ -58,6 +59,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/examples/internal/checkpoint"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -89,7 +91,8 @@ func run() error {
 	logger := slog.New(slog.NewJSONHandler(os.Stdout, nil))
 	config := newConfig(*group, strings.Split(*topics, ","), logger)
 	config.WarmUp = max(config.WarmUp, *load*2)
-	config.Client = append(config.Client, kgo.SeedBrokers(strings.Split(*brokers, ",")...), kgo.Rack(*rack))
+	seeds := kgo.SeedBrokers(strings.Split(*brokers, ",")...)
+	config.Client = append(config.Client, seeds, kgo.Rack(*rack))
 	if *name != "" {
 		config.Client = append(config.Client, kgo.InstanceID(*name))
 	}
@@ -97,8 +100,15 @@ func run() error {
 	if !*standbys {
 		limit = 0
 	}
+	var c *consumer
 	c, err := newConsumer(config, limit, func(k key) state {
-		return newCounter(newJournal(dir, k, *load, *write), logger.With("partition", k.String()))
+		from := source{
+			connect: []kgo.Opt{seeds},
+			clusterID: func(ctx context.Context) (string, error) {
+				return checkpoint.ClusterID(ctx, c.member.Client(), k.Topic)
+			},
+		}
+		return newCounter(newJournal(dir, k, *load, *write), from, logger.With("partition", k.String()))
 	})
 	if err != nil {
 		return err

@@ -7,6 +7,9 @@
 //	go -C examples/stateful run . -database postgres://localhost/orders
 //
 // Use one database per group: two running groups would fence each other.
+//
+// It stops counting if the log was rewound, or if the counts are from another cluster; docs/library/stateful.md
+// says how to continue. Copy examples/internal/checkpoint with it.
 package main
 
 import (
@@ -59,13 +62,14 @@ func run() error {
 		return fmt.Errorf("create the tables: %w", err)
 	}
 
+	connect := []kgo.Opt{kgo.SeedBrokers(strings.Split(*brokers, ",")...)}
 	m, err := member.New(member.Config{
 		Group: *group, Topics: []string{*topic},
 		// A shutdown can take WarmUp plus 25 s, so give the process that long after SIGTERM.
 		WarmUp:   *warmUp,
 		HandOver: true,
 		Logger:   slog.Default(),
-		Client:   []kgo.Opt{kgo.SeedBrokers(strings.Split(*brokers, ",")...), kgo.SessionTimeout(*session)},
+		Client:   append([]kgo.Opt{kgo.SessionTimeout(*session)}, connect...),
 	})
 	if err != nil {
 		return err
@@ -80,7 +84,10 @@ func run() error {
 	}
 	return m.RunPartitions(ctx, func(ctx context.Context, p member.Partition) (member.PartitionHandler, error) {
 		// Another member may still own the partition, so this only reads.
-		c := &counter{db: db, partition: p, topicID: member.TopicID(ctx), counts: make(map[string]int64)}
+		c := &counter{
+			db: db, client: m.Client(), connect: connect,
+			partition: p, topicID: member.TopicID(ctx), counts: make(map[string]int64),
+		}
 		if _, err := c.load(ctx); err != nil {
 			return nil, err
 		}

@@ -11,6 +11,17 @@ CREATE TABLE IF NOT EXISTS partitions (
     PRIMARY KEY (topic, topic_id, partition)
 );
 
+-- These columns tell whether next_offset belongs to the log being consumed. Tables from before them get them too.
+-- The check comes first because ALTER TABLE locks the table even if it changes nothing.
+DO $$ BEGIN
+    IF NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = 'partitions'::regclass AND attname = 'cluster_id') THEN
+        ALTER TABLE partitions
+            ADD cluster_id     text,
+            ADD last_offset    bigint, -- of the last counted record; ignored unless next_offset follows it
+            ADD last_timestamp bigint; -- of that record, in Unix milliseconds
+    END IF;
+END $$;
+
 CREATE TABLE IF NOT EXISTS counts (
     topic     text,
     topic_id  uuid,
