@@ -148,14 +148,14 @@ func evictStaticLeader(s *service) {
 	failing.mustRun(s.t)
 }
 
-var codeBlock = regexp.MustCompile("(?ms)^```\\w+\n(.*?)^```$")
+var codeBlock = regexp.MustCompile("(?ms)^ *```\\w+\n(.*?)^ *```$")
 
 // manualSample returns the code block that contains a text, with the test's addresses and interval.
 func manualSample(t *testing.T, text string) string {
 	settings := strings.NewReplacer(`"localhost:9092"`, "*broker", `"billing-reports"`, `*group+"-election"`, "time.Minute", "time.Second/4",
 		"NewTicker(time.Second)", "NewTicker(time.Second/10)", "hour'", "second'", "…", "",
 		`ConsumerGroup("billing")`, "ConsumerGroup(*group)", `ConsumeTopics("orders")`, "ConsumeTopics(*topic)")
-	for _, name := range []string{"leader-hook.md", "leader-election.md", "stateful.md", "own-client.md"} {
+	for _, name := range []string{"leader-hook.md", "leader-election.md", "stateful.md", "own-client.md", "../concepts/guarantees.md"} {
 		page, err := os.ReadFile("../../../docs/library/" + name)
 		if err != nil {
 			t.Fatal(err)
@@ -174,6 +174,13 @@ func manualSample(t *testing.T, text string) string {
 func writeProgram(t *testing.T, name string) (path string) {
 	functions := template.FuncMap{
 		"sample": func(text string) string { return manualSample(t, text) },
+		"replace": func(pattern, with, code string) string {
+			found := regexp.MustCompile(pattern)
+			if !found.MatchString(code) {
+				t.Fatalf("got no %q in the sample\n%s\nwant one to replace", pattern, code)
+			}
+			return found.ReplaceAllString(code, with)
+		},
 		"withUpdate": func(statement, code string) string {
 			return regexp.MustCompile("UPDATE schedules[^`]*").ReplaceAllLiteralString(code, statement)
 		},

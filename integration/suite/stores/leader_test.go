@@ -30,9 +30,10 @@ func newLab(t *testing.T, directory, program string) *lab {
 }
 
 // buildProgram builds a program, given as for go build in a directory.
-func buildProgram(t *testing.T, directory, program string) (binary string) {
+func buildProgram(t *testing.T, directory string, program ...string) (binary string) {
 	binary = filepath.Join(t.TempDir(), "job")
-	if out, err := exec.Command("go", "build", "-C", directory, "-buildvcs=false", "-o", binary, program).CombinedOutput(); err != nil {
+	args := append([]string{"build", "-C", directory, "-buildvcs=false", "-o", binary}, program...)
+	if out, err := exec.Command("go", args...).CombinedOutput(); err != nil {
 		t.Fatalf("build the program: %v: %s", err, out)
 	}
 	return binary
