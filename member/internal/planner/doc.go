@@ -21,7 +21,7 @@
 //
 // Under assign.Require, the planner's own placements follow the rule too; see hardRule. A new step
 // that gives a partition to a member, or leaves it there, must ask hardRule.allows. The leader announces
-// the retry topics that the rule leaves unassigned, so that members do not write to them.
+// the retry topics that the rule leaves unowned, so that members do not write to them.
 //
 // # Postponed moves
 //

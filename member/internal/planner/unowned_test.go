@@ -9,14 +9,14 @@ import (
 	"github.com/groupkit/groupkit/internal/kgox"
 )
 
-func TestRequireCallsAPartitionOwnerlessOnlyOnceItIsRevoked(t *testing.T) {
+func TestRequireCallsAPartitionUnownedOnlyOnceItIsRevoked(t *testing.T) {
 	l := newRequiringLeader(t, Config{})
 	l.rebalance(2, l.member("me", 0, 1))
-	if got := l.adopted.Ownerless(); len(got) > 0 {
+	if got := l.adopted.Unowned(); len(got) > 0 {
 		t.Errorf("got %v while its owner may still commit, want none", got)
 	}
 	l.rebalance(2, l.member("me", 1))
-	if got, want := l.adopted.Ownerless(), []kgox.TopicPartition{kgox.TP("t", 0)}; !slices.Equal(got, want) {
+	if got, want := l.adopted.Unowned(), []kgox.TopicPartition{kgox.TP("t", 0)}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }

@@ -26,7 +26,7 @@ func (r *Resolver) CommitStarts(ctx context.Context, parts []kgox.TopicPartition
 		return
 	}
 	if err := r.commitStarts(ctx, parts, commit); err != nil {
-		r.events.Warn("cannot commit the start of an unassigned partition, so its first owner starts at the end", slog.Any("err", err))
+		r.events.Warn("cannot commit the start of an unowned partition, so its first owner starts at the end", slog.Any("err", err))
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"github.com/groupkit/groupkit/internal/kgox"
 )
 
-// incompleteTopics returns the topics that do not exist yet, or in which a hard rule leaves partitions unassigned. It
+// incompleteTopics returns the topics that do not exist yet, or in which a hard rule leaves partitions unowned. It
 // reads the assignment, because Plan.Unmet is empty if the rule has failed.
 func (r *Rebalance) incompleteTopics() (list []assign.Topic) {
 	if !r.rule.isSet() {
@@ -47,9 +47,9 @@ func (r *Rebalance) strandedRetries() []string {
 	return names
 }
 
-// Ownerless returns the partitions that a hard rule leaves unassigned in the leader's own topics, without retry and replay
+// Unowned returns the partitions that a hard rule leaves unowned in the leader's own topics, without retry and replay
 // topics. It omits those that somebody may commit in this generation: a member that revokes them, or a live reset.
-func (r *Rebalance) Ownerless() (parts []kgox.TopicPartition) {
+func (r *Rebalance) Unowned() (parts []kgox.TopicPartition) {
 	topics := r.incompleteTopics()
 	if len(topics) == 0 || r.pause.active() {
 		return nil
