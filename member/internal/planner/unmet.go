@@ -24,7 +24,8 @@ const wholeTopic = -1
 // A violation is a constraint that a target does not meet.
 type violation struct {
 	assign.Unmet
-	episode *episode
+	episode       *episode
+	isUnequalJoin bool
 }
 
 // An episode is shared by the violations that began in one rebalance, for as long as each lasts.
@@ -53,7 +54,8 @@ func (r *Rebalance) findViolations(previous *Rebalance, now time.Time) (list []v
 			episodes[identity(v.Unmet)] = v.episode
 		}
 	}
-	unmet := append(r.unknownTopics(), r.unequalJoins()...)
+	joins := r.unequalJoins()
+	unmet := append(r.unknownTopics(), joins...)
 	for _, u := range r.target.Unmet {
 		if u.Constraint == assign.ConstraintPin || u.Constraint == assign.ConstraintPrefer || isCap(u.Constraint) {
 			unmet = append(unmet, u)
@@ -61,7 +63,7 @@ func (r *Rebalance) findViolations(previous *Rebalance, now time.Time) (list []v
 	}
 	fresh := &episode{due: now.Add(unmetDelay)}
 	for _, u := range unmet {
-		list = append(list, violation{u, cmp.Or(episodes[identity(u)], fresh)})
+		list = append(list, violation{Unmet: u, episode: cmp.Or(episodes[identity(u)], fresh), isUnequalJoin: slices.Contains(joins, u)})
 	}
 	slices.SortStableFunc(list, func(a, b violation) int { return a.episode.due.Compare(b.episode.due) })
 	return list
@@ -85,7 +87,7 @@ func (r *Rebalance) unknownTopics() (list []assign.Unmet) {
 	return list
 }
 
-// unequalJoins lists the CoPartition sets whose topics have different partition counts, under no topic.
+// unequalJoins lists the CoPartition sets whose topics have different partition counts, each under its first topic.
 func (r *Rebalance) unequalJoins() (list []assign.Unmet) {
 	b, _ := assignors.AsBalanced(r.in.Protocol.Assignor)
 	if len(b.CoPartition) == 0 {
@@ -101,7 +103,7 @@ func (r *Rebalance) unequalJoins() (list []assign.Unmet) {
 		if other >= 0 {
 			reason := fmt.Sprintf("the co-partitioned topics %q and %q have %d and %d partitions, so a join can miss matches; give them the same count",
 				set[0], set[other], counts[set[0]], counts[set[other]])
-			list = append(list, assign.Unmet{Partition: wholeTopic, Constraint: assign.ConstraintCoPartition, Reason: reason})
+			list = append(list, assign.Unmet{Topic: set[0], Partition: wholeTopic, Constraint: assign.ConstraintCoPartition, Reason: reason})
 		}
 	}
 	return list
@@ -111,7 +113,7 @@ func (r *Rebalance) unequalJoins() (list []assign.Unmet) {
 // takes two commands.
 func (r *Rebalance) lastingUnequalJoin() error {
 	for _, v := range r.violations {
-		if v.Topic == "" && !time.Now().Before(v.episode.due) {
+		if v.isUnequalJoin && !time.Now().Before(v.episode.due) {
 			return errors.New(v.Reason)
 		}
 	}
