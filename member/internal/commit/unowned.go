@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
@@ -15,24 +16,23 @@ import (
 	"github.com/groupkit/groupkit/member/internal/membership"
 )
 
-// maxStarts keeps a commit of start offsets within kgox.MaxCommitBytes, unless its names have hundreds of characters.
-const maxStarts = 500
-
 // CommitStarts commits the start offsets of partitions that no member owns in the given generation. They are marked
 // as guesses, because transact.Run may know better ones.
 func (c *Committer) CommitStarts(ctx context.Context, as membership.Identity, topic string, offsets map[int32]int64) error {
 	at := memberbytes.TopicOffset{Cluster: kgox.ClusterID(c.client), TopicID: c.cfg.Channel.TopicID(topic)}
-	for numbers := range slices.Chunk(slices.Sorted(maps.Keys(offsets)), maxStarts) {
-		starts := kmsg.OffsetCommitRequestTopic{Topic: topic, TopicID: at.TopicID}
-		for _, number := range numbers {
-			at.Offset = offsets[number]
+	numbers := slices.Sorted(maps.Keys(offsets))
+	for len(numbers) > 0 {
+		b := batch{req: c.requestAs(as)}
+		for len(numbers) > 0 {
+			at.Offset = offsets[numbers[0]]
 			metadata := c.metadataPrefix(as.Member).WithGuess(at.Offset).WithTopicID(at)
-			starts.Partitions = append(starts.Partitions, kmsg.OffsetCommitRequestTopicPartition{Partition: number, Offset: at.Offset, LeaderEpoch: -1, Metadata: new(string(metadata))})
+			if !b.add(kgox.TP(topic, numbers[0]), at.TopicID, kgo.EpochOffset{Epoch: -1, Offset: at.Offset}, string(metadata)) {
+				break
+			}
+			numbers = numbers[1:]
 		}
-		req := c.requestAs(as)
-		req.Topics = append(req.Topics, starts)
-		c.cfg.Annotate(req)
-		resp, err := req.RequestWith(ctx, c.cfg.Channel.Coordinator(channel.Normal))
+		c.cfg.Annotate(b.req)
+		resp, err := b.req.RequestWith(ctx, c.cfg.Channel.Coordinator(channel.Normal))
 		if err == nil {
 			err = firstError(resp)
 		}
