@@ -119,6 +119,7 @@ func (m *model) step(t *testing.T) {
 		}
 	case 8: // its candidacy changes
 		p.Standing, p.TakesOver, p.Priority = !m.chance(3), !m.chance(3), m.rng.Int32N(3)
+		p.Lead = leadRanks[m.rng.IntN(len(leadRanks))]
 		if !p.Standing && p.holds {
 			p.stopping = true
 		}
