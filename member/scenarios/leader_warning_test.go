@@ -52,6 +52,44 @@ func TestAFollowerWarnsThatLeadMayRunNowhere(t *testing.T) {
 	}
 }
 
+func TestALeaderWithoutLeadIsReportedWithAnyAssignor(t *testing.T) {
+	slowtest.SkipIfShort(t)
+	const report = "Lead may be running nowhere"
+	lead := func(ctx context.Context, _ member.Term) error { <-ctx.Done(); return nil }
+	canary := assign.Prefer("canary", func(assign.Candidate) bool { return true })
+	for _, assignor := range []assign.Assignor{canary, assign.CooperativeSticky(), assign.Sticky()} {
+		t.Run(assignor.Name(), func(t *testing.T) {
+			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+				kafka.CreateTopic("t", 4)
+				cfg := member.HooksConfig{Protocols: []member.Protocol{{Assignor: assignor}}}
+				old := startAssigning(kafka, cfg)
+				var log capture.Log
+				cfg.Lead = lead
+				cfg.Logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+				followers := []*membertest.Member{startAssigning(kafka, cfg), startAssigning(kafka, cfg)}
+				for _, m := range followers {
+					if h := m.Health(); !h.Ready() || !strings.Contains(h.String(), report) {
+						t.Errorf("got the health %v, want a ready member that reports the leader", h)
+					}
+				}
+
+				if err := old.Stop(); err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(6 * time.Minute) // under "sticky", only the next check shows a follower who leads
+				for _, m := range followers {
+					if h := m.Health(); h.Err != nil {
+						t.Errorf("got the health %v under a leader with Lead, want no error", h)
+					}
+				}
+				if got := log.LinesWith(report); len(got) != len(followers) {
+					t.Errorf("got the warnings %q, want one for each follower", got)
+				}
+			})
+		})
+	}
+}
+
 // joinAs adds a "Member", a client with "Hooks" or a plain "kgo" client to group "g", and lets the group settle.
 func joinAs(t *testing.T, kafka *membertest.Kafka, kind string, cfg member.HooksConfig) (stop func()) {
 	t.Helper()
