@@ -19,11 +19,16 @@ type Protocol struct {
 
 // IsAlwaysEager reports whether other clients treat the named protocol as eager.
 func IsAlwaysEager(name string) bool {
+	const kafkaJS = "RoundRobinAssigner"
+	return isStandardEager(name) || name == kafkaJS
+}
+
+func isStandardEager(name string) bool {
 	return name == "range" || name == "roundrobin" || name == Sticky
 }
 
 // IsStandard reports whether p has one of the names that all Kafka clients know.
-func (p Protocol) IsStandard() bool { return IsAlwaysEager(p.Name) || p.Name == CooperativeSticky }
+func (p Protocol) IsStandard() bool { return isStandardEager(p.Name) || p.Name == CooperativeSticky }
 
 // NeedsEagerNote reports whether a member of p is eager, although the name does not say so; see memberbytes.JoinNote.
 func (p Protocol) NeedsEagerNote() bool { return !p.Cooperative && !p.IsStandard() }
