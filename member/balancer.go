@@ -34,30 +34,29 @@ func BalancerEager() BalancerOption { return func(cfg *balancerConfig) { cfg.eag
 //
 //	kgo.Balancers(member.Balancer(assignor), kgo.CooperativeStickyBalancer())
 //
-// The second balancer lets the client join a running group that uses kgo's
-// default.
+// The second balancer lets the client join a group that uses kgo's default.
 //
 // Unlike [Hooks], a Balancer needs no Attach or Close. The client can share a
 // group with any client that offers a protocol with the assignor's name,
 // including Hooks and [Member]. It rebalances cooperatively, unless you pass
-// [BalancerEager] or the assignor is named "range", "roundrobin" or "sticky";
-// see [Protocol].
+// [BalancerEager] or the assignor's name is always eager; see [Protocol].
 //
 // When the client is the group leader, the Balancer runs the assignor and
 // validates its plan. It withholds each moving partition until the current
 // owner has revoked it, and sends [assign.Plan.Data] to the members. If the
 // assignor fails, panics, returns an invalid plan or takes more than 5 s,
-// members keep their partitions. A member with unreadable metadata gets no
-// partitions. With a non-standard assignor, it keeps KIP-848 members out of the
-// group; see [HooksConfig.Announce].
+// members keep their partitions. If that leaves the group without any, polls
+// return the error, and the client rejoins after kgo.RetryBackoffFn. A member with
+// unreadable metadata gets no partitions. With a non-standard assignor, it keeps
+// KIP-848 members out of the group; see [HooksConfig.Announce].
 //
 // Use Hooks instead in these cases:
 //
 //   - You need [Hooks.Replan], or a feature of [HooksConfig], such as Lead,
 //     OnPlan, weights or events.
-//   - The assignor can fail or limits its moves. A Balancer cannot trigger the
-//     rebalances that retry a plan or make postponed moves. It therefore
-//     ignores [assign.LimitMoves] and [assign.Balanced.MaxMoves], with a warning.
+//   - The assignor can fail or limits its moves. A Balancer cannot trigger
+//     rebalances in a consuming group, so it ignores [assign.LimitMoves] and
+//     [assign.Balanced.MaxMoves], with a warning.
 //   - Other members of the group set [Config.WarmUp], and this client may
 //     become their leader.
 //   - A partition must never have two owners. With a Balancer, as with kgo's
