@@ -18,15 +18,15 @@ import (
 // A CommitFunc commits offsets of one topic.
 type CommitFunc = func(ctx context.Context, topic string, offsets map[int32]int64) error
 
-// CommitStarts commits where partitions without an owner start, if the member starts at the end and they have no
-// commit. Otherwise their first owner would skip the records that wait for it. It tries until ctx is canceled, and
+// CommitStarts commits where unowned partitions start, if they have no commit and a later member could choose another
+// record. Otherwise their first owner would skip the records that wait for it. It tries until ctx is canceled, and
 // only logs a rejection.
 func (r *Resolver) CommitStarts(ctx context.Context, parts []kgox.TopicPartition, commit CommitFunc) {
-	if !r.startsAtEnd() {
+	if !DependsOnTime(r.initial) {
 		return
 	}
 	if err := r.commitStarts(ctx, parts, commit); err != nil {
-		r.events.Warn("cannot commit the start of an unowned partition, so its first owner starts at the end", slog.Any("err", err))
+		r.events.Warn("cannot commit the start of an unowned partition, so its first owner may skip records", slog.Any("err", err))
 	}
 }
 
