@@ -24,6 +24,7 @@ func TestResetToATimeInACompactedLog(t *testing.T) {
 		"the log is read":         {minute: 4, want: 4},
 		"after all records":       {minute: 20, want: 10},
 		"without READ":            {minute: 4, denied: true, want: 0, warning: `READ on the topic "orders"`},
+		"the causes are named":    {minute: 4, denied: true, want: 0, warning: "after compaction, or if records with later timestamps were deleted"},
 		"without READ, after all": {minute: 20, denied: true, want: 10},
 	} {
 		t.Run(name, func(t *testing.T) {
