@@ -133,8 +133,11 @@ func TestResetFromAGroupWithPendingRetries(t *testing.T) {
 			if !slices.Equal(codesOf(plan.Errors), test.want) || test.want != nil && !strings.Contains(plan.Errors[0].Message, "--topic") {
 				t.Errorf("%s: got the errors %v, want %v with the override", name, plan.Errors, test.want)
 			}
-			if plan, _ = act.New(client).PlanReset(t.Context(), "renamed", act.ToGroup("workers"), inOrders(predict.AllPartitions)); len(plan.Errors) > 0 {
-				t.Errorf("%s: got %v with a named topic, want no error", name, plan.Errors)
+			if plan, _ = act.New(client).PlanReset(t.Context(), "renamed", act.ToGroup("workers"), inOrders(predict.AllPartitions)); !slices.Equal(codesOf(plan.Errors), test.want) {
+				t.Errorf("%s: got %v with a named topic, want %v", name, plan.Errors, test.want)
+			}
+			if plan, _ = act.New(client).PlanReset(t.Context(), "renamed", act.ToGroup("workers"), inOrders(0)); len(plan.Errors) > 0 {
+				t.Errorf("%s: got %v with a named partition, want no error", name, plan.Errors)
 			}
 		})
 	}
