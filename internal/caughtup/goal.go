@@ -78,6 +78,18 @@ func (g *Goal) addTopics(names []string) {
 	}
 }
 
+// Renew forgets the ends of the given topics, so that the next snapshot notes them again.
+func (g *Goal) Renew(topics []string) {
+	for _, topic := range g.topics {
+		if !slices.Contains(topics, topic.name) {
+			continue
+		}
+		for _, t := range topic.targets {
+			*t = target{id: t.id, pending: errNotSeenYet}
+		}
+	}
+}
+
 // subscribed returns the topics that the member has not removed from its subscription.
 func (g *Goal) subscribed(m Member) []*topicGoal {
 	if g.cfg.Patterns != nil {

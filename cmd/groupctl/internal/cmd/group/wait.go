@@ -35,6 +35,9 @@ them, the command first waits until the group exists and has finished its rebala
 retry and replay topics that have the default names of groupkit or Spring Kafka. The group need
 not commit past transaction markers or aborted records, but open transactions must end.
 
+For Kafka Streams, it also waits until those records have passed the repartition topics. Under
+traffic, each of these topics can add one commit.interval.ms.
+
 Needs DESCRIBE on the group and its topics. To recognize transaction markers and aborted records,
 which many clients do not commit, it also needs READ on the topics.`,
 		Example: `  groupctl -b localhost:9092 group wait orders
