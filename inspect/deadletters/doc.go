@@ -18,8 +18,10 @@
 //
 //   - If the dead-letter topic has an open transaction, they cannot read past it, and warn if it
 //     hides records. 'replay --execute' sends the other records, and exits with 5.
-//   - If the filters of an earlier replay were too long to store, such as dozens of --at, 'replay'
-//     refuses the records that it may have sent, until you delete its progress group.
+//   - If the filters of an earlier replay were too long to store, such as dozens of --at or hundreds
+//     of --skip, 'replay' refuses the records that it may have sent, until you delete its progress group.
+//   - 'replay --to-origin' checks a compacted origin before it starts, so it can replace a record that
+//     is written meanwhile. It waits 30 seconds for an open transaction there, and then fails.
 //   - If a record batch expands to more than 256 MiB, 'list' and 'show' report its offsets,
 //     continue after it, and exit with 5. 'replay' sends nothing until you pass the batch's first
 //     offset to --skip.

@@ -1,6 +1,7 @@
 package deadletters
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 	"strings"
@@ -18,9 +19,10 @@ func TestStoredProgressIsReadWhole(t *testing.T) {
 	const storedFilter = `{"error":"503","topic":"t","partition":1,"offset":2,"group":"g",` +
 		`"since":"2027-01-01T00:00:00Z","until":"2027-01-02T00:00:00Z","at":[{"partition":3,"offset":4},{"partition":5}],"minReplays":6}`
 	for stored, want := range map[string]progress{
-		`{"run":"A","filter":{"error":"503"},"maxReplays":3}`: {next: 7, run: "A", filter: &Filter{Error: "503"}, maxReplays: 3},
-		`{"run":"A","skipped":[2,5],"ahead":"AQKsAg=="}`:      {next: 7, run: "A", skipped: []int64{2, 5}, ahead: []int64{8, 10, 310}},
-		`{"run":"A","filter":` + storedFilter + `}`:           {next: 7, run: "A", filter: filter},
+		`{"run":"A","filter":{"error":"503"},"maxReplays":3}`:  {next: 7, run: "A", filter: &Filter{Error: "503"}, maxReplays: 3},
+		`{"run":"A","skipped":[2,5],"ahead":"AQKsAg=="}`:       {next: 7, run: "A", skipped: []int64{2, 5}, ahead: []int64{8, 10, 310}},
+		`{"run":"A","cluster":"C","filter":{},"maxReplays":3}`: {next: 7, run: "A", cluster: "C", filter: &Filter{}, maxReplays: 3},
+		`{"run":"A","filter":` + storedFilter + `}`:            {next: 7, run: "A", filter: filter},
 	} {
 		if got := progressFrom(7, stored); !reflect.DeepEqual(got, want) {
 			t.Errorf("read %s as %+v, want %+v", stored, got, want)
@@ -36,9 +38,10 @@ func TestStoredProgressKeepsItsGroupName(t *testing.T) {
 	topic := &Topic{name: "dead"}
 	for want, request := range map[string]Request{
 		"dead.replay-0f13e6e1fda5": {MaxReplays: 3, Skip: []Place{{Partition: 1}}},
+		"dead.replay-6d24729a1ba7": {MaxReplays: 10},
 		"dead.replay-ccd96c8076d9": {Filter: Filter{Error: "503"}, ReplayTopic: "r", ToOrigin: true, Group: "g"},
 	} {
-		if got := topic.progressGroup(request); got != want {
+		if got := topic.progressGroup(request, cmp.Or(request.MaxReplays, DefaultReplays)); got != want {
 			t.Errorf("%+v: got %s, want %s", request, got, want)
 		}
 	}
