@@ -141,7 +141,7 @@ func TestFailoverDuringACallCommitsNothingInTheSource(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
 				f := kafkatest.NewFailover(t, topics)
-				cfg := configOn(f, byName)
+				cfg := configOn(f, kgo.MaxVersions(kversion.V2_7_0())) // a changed topic ID usually prevents the commit too
 				cfg.DeadLetterTopic = "out"
 				moved := make(chan struct{})
 				m := runMember(t, cfg, func(ctx context.Context, m *member.Member) error {
