@@ -97,6 +97,7 @@ func options() map[string]option {
 		"KeepControlRecords":        is(kgo.KeepControlRecords(), "bool", true),
 		"ManualFlushing":            is(kgo.ManualFlushing(), "bool", true),
 		"MaxVersions":               is(kgo.MaxVersions(versions), "*kversion.Versions", versions),
+		"MetadataMaxAge":            is(kgo.MetadataMaxAge(time.Hour), "time.Duration", time.Hour),
 		"MetadataMinAge":            is(kgo.MetadataMinAge(d), "time.Duration", d),
 		"ProducerBatchCompression":  is(kgo.ProducerBatchCompression(kgo.ZstdCompression()), "[]kgo.CompressionCodec", []kgo.CompressionCodec{kgo.ZstdCompression()}),
 		"MaxDecompressBatchBytes":   is(kgo.MaxDecompressBatchBytes(2<<20), "int", 2<<20),
