@@ -21,7 +21,8 @@ folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 export GIT_CONFIG_COUNT=2 GIT_CONFIG_KEY_0=safe.directory GIT_CONFIG_VALUE_0='*' \
   GIT_CONFIG_KEY_1="url.$folder/origin.insteadOf" GIT_CONFIG_VALUE_1="https://$library"
-export GOPRIVATE=$library GOFLAGS=-mod=mod GOWORK=off
+GOFLAGS="$(go env GOFLAGS) -mod=mod"
+export GOPRIVATE=$library GOFLAGS GOWORK=off
 if ! [ "$(git rev-parse --is-shallow-repository 2>&1)" = false ]; then
   echo "get-plugins.sh: skipped, because it needs a clone with all commits"
   exit

@@ -13,17 +13,35 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
+  # Together, these jobs run the targets of `make lint test extended`. Each gets twice the time that it takes on two
+  # cores with an empty cache.
   test:
-    name: Lint and test
+    name: ${{ matrix.name }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: ${{ matrix.minutes }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - name: Lint and unit tests
+            targets: lint test check-api unit-samples unit-large unit-others
+            minutes: 45
+          - name: Race detector
+            targets: race
+            minutes: 30
+          - name: Simulations and random programs
+            targets: simulate compare-releases build-backlogs
+            minutes: 30
+          - name: Real Kafka
+            targets: integration get-plugins
+            minutes: 30
     steps:
       - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # for the latest release, and the commits that the plugins require
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: .ci/run
+      - run: .ci/run ${{ matrix.targets }}
 
   build:
     name: Build for every platform

@@ -61,6 +61,22 @@ jobs:
       - uses: ./.github/actions/setup
       - run: make compare SEED="$((100000000 + GITHUB_RUN_NUMBER * 1000))" SEEDS=300
 
+  workloads:
+    name: Random workloads on new seeds (${{ matrix.target }})
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [compare-backlogs, compare-balance]
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0 # for the latest release
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - run: make ${{ matrix.target }} SEED="$((100000000 + GITHUB_RUN_NUMBER * 1000))"
+
   components:
     name: List the components to mutate
     runs-on: ubuntu-24.04
