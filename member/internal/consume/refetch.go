@@ -22,9 +22,9 @@ func (r *Run) refetch(p *partition, hadCopies bool, cause error) {
 	p.mu.Lock()
 	from := p.oldestOffsetLocked()
 	sought := p.seeks.moved
-	closing := p.drain.closing
+	isEnding := p.drain.closing || p.gate.outOfRange != nil // a seek would cancel the stop
 	p.mu.Unlock()
-	if closing || from == noOffset {
+	if isEnding || from == noOffset {
 		return
 	}
 
