@@ -69,6 +69,15 @@ func TestWrappedRequireInPartialHoldsIfTheFirstCallFails(t *testing.T) {
 	wantOwners(t, l.rebalance(2, l.member("me", 1)), owners{"me": {1}})
 }
 
+func TestWrappedRequireInPartialHoldsIfAMemberReturnsChanged(t *testing.T) {
+	l := newWrappingLeader(t, Config{Hold: Hold{For: time.Hour}}, new(false))
+	l.protocol.Assignor = assign.Partial(l.protocol.Assignor)
+	me := func() joinedMember { return l.member("me", 1) }
+	l.rebalance(3, me(), static("a", l.memberWith("a", large, 0)), static("b", l.member("b", 2)))
+	l.rebalance(3, me())
+	wantOwners(t, l.rebalance(3, me(), static("a", l.member("a2"))), owners{"me": {1}, "a2": nil})
+}
+
 func TestWrappedRequireIsNotInferredFromOnPlan(t *testing.T) {
 	var cause error
 	l := newLeader(t, Config{OnPlan: func(context.Context, Proposal) (assign.Plan, error) {
