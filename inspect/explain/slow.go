@@ -232,7 +232,7 @@ func lateByCommits(h *history, r *rebalance, involved map[string]watch.MemberRef
 
 func isEager(assignor string) bool {
 	switch assignor {
-	case "range", "roundrobin", "sticky":
+	case "range", "roundrobin", "sticky", "RoundRobinAssigner":
 		return true
 	}
 	return false
