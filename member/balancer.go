@@ -46,7 +46,8 @@ func BalancerEager() BalancerOption { return func(cfg *balancerConfig) { cfg.eag
 // owner has revoked it, and sends [assign.Plan.Data] to the members. If the
 // assignor fails, panics, returns an invalid plan or takes more than 5 s,
 // members keep their partitions. If that leaves the group without any, polls
-// return the error, and the client rejoins after kgo.RetryBackoffFn. A member with
+// return the error, and the client rejoins after kgo.RetryBackoffFn. Otherwise a
+// partial assignor's unowned partitions wait for the next rebalance. A member with
 // unreadable metadata gets no partitions. With a non-standard assignor, it keeps
 // KIP-848 members out of the group; see [HooksConfig.Announce].
 //

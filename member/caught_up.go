@@ -28,7 +28,7 @@ var (
 //
 // Every copy of a program waits for the whole group, and for the transactions that
 // were open at the call. It keeps waiting while a topic is missing or denied, a
-// partition is leaderless, paused or unassigned, or brokers are unreachable.
+// partition is leaderless, paused or unowned, or brokers are unreachable.
 // Records that were skipped, dead-lettered or moved to a retry topic count as
 // committed, so retries may still be pending. See "WaitCaughtUp" in
 // docs/reference/member-limits.md.

@@ -19,7 +19,7 @@ type Traits struct {
 	//
 	// A cap is exceeded if no member has room, so a lone member gets all
 	// partitions. For a hard cap, use an assignor that leaves the excess partitions
-	// unassigned, wrapped in [assign.Partial]. See "Caps" in
+	// unowned, wrapped in [assign.Partial]. See "Caps" in
 	// docs/library/assignors.md.
 	MaxPartitions int32   `json:"maxPartitions,omitempty"`
 	MaxWeight     float64 `json:"maxWeight,omitempty"`

@@ -12,7 +12,7 @@ type Elected struct {
 	// it is the last leader's token, or 0 if there never was a leader.
 	Ballot int64 `json:"ballot"`
 	// HandsOver reports whether the winner has been asked to step down, because it resigned or a
-	// candidate with a higher priority is taking over. The winner still leads until it confirms
+	// candidate that outranks it is taking over. The winner still leads until it confirms
 	// that it has stopped.
 	HandsOver bool `json:"handsOver"`
 	// Priority and Payload are the values that the winner published. Payload is at most 1 KiB, and

@@ -5,7 +5,7 @@
 // a record arrives. A [Resolver] resolves it at once, so that the offset can be committed
 // before any record is handled, as Kafka's Java consumer does. Otherwise a member that
 // starts at the end would skip everything produced until its next start. For the
-// same reason, a group's leader commits the start of a partition that it leaves unassigned.
+// same reason, a group's leader commits the start of a partition that it leaves unowned.
 //
 // Each request has a short timeout. What the brokers do not report in time is left to kgo,
 // and the caller tries again, with a longer timeout. kgo never gets "the end", which moves
