@@ -32,6 +32,13 @@ func (e *Exporter) readGenerations(ctx context.Context) bool {
 	return true
 }
 
+// repeatSearchesLocked runs when the log is readable again, because searches have failed meanwhile.
+func (e *Exporter) repeatSearchesLocked() {
+	for _, g := range e.groups {
+		g.searched = false
+	}
+}
+
 // withoutGeneration returns the next batch, all from one partition of
 // __consumer_offsets.
 func (e *Exporter) withoutGeneration() []string {

@@ -57,5 +57,14 @@ func TestGenerationIsSearchedAgainAfterAPolledRebalance(t *testing.T) {
 		})
 		e.readGenerations(t.Context())
 		check("after a rebalance during the search", "absent")
+
+		e.applyEvent(watch.Event{Sight: &watch.SightChange{Part: "log", Lost: true}})
+		fake.Refuse()
+		e.readGenerations(t.Context())
+		check("after a search in an outage", "absent")
+		fake.Recover()
+		e.applyEvent(watch.Event{Sight: &watch.SightChange{Part: "log"}})
+		e.readGenerations(t.Context())
+		check("after the outage", "3")
 	})
 }
