@@ -15,6 +15,7 @@ func TestCompletion(t *testing.T) {
 		for args, want := range map[string]string{
 			"group describe ":            "workers :4",
 			"group describe workers ":    ":4",
+			"--profile x plan ":          ":4", // invalid settings must not lead past a proxy
 			"group describe x":           ":4",
 			"offsets dump w":             "workers :4",
 			"topic leaders or":           "orders :4",

@@ -42,15 +42,13 @@ func addCompletions(s *session.Session, root *cobra.Command) {
 	add = func(command *cobra.Command) {
 		for flag, list := range flagNames[strings.TrimPrefix(command.CommandPath(), root.Name()+" ")] {
 			_ = command.RegisterFlagCompletionFunc(flag, func(command *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
-				_ = s.Settings().Fill(command) // completion is best effort
-				return complete(command.Context(), s, list, nil, prefix), cobra.ShellCompDirectiveNoFileComp
+				return complete(command, s, list, nil, prefix), cobra.ShellCompDirectiveNoFileComp
 			})
 		}
 		list := names[strings.TrimPrefix(command.CommandPath(), root.Name()+" ")]
 		if command.RunE != nil && command.ValidArgsFunction == nil && command.Name() != "completion" {
 			command.ValidArgsFunction = func(command *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
 				list := list
-				_ = s.Settings().Fill(command) // completion is best effort
 				if command.Name() == "watch" {
 					switch {
 					case len(args) == 0:
@@ -64,7 +62,7 @@ func addCompletions(s *session.Session, root *cobra.Command) {
 				if list == nil || command.Flags().Changed("transactional-id") || command.Flags().Changed("share") {
 					return nil, cobra.ShellCompDirectiveNoFileComp
 				}
-				return complete(command.Context(), s, list, args, prefix), cobra.ShellCompDirectiveNoFileComp
+				return complete(command, s, list, args, prefix), cobra.ShellCompDirectiveNoFileComp
 			}
 		}
 		for _, child := range command.Commands() {
@@ -79,14 +77,17 @@ func addCompletions(s *session.Session, root *cobra.Command) {
 
 // complete returns the names that start with prefix and are not in given, or nil if the brokers do
 // not respond.
-func complete(ctx context.Context, s *session.Session, list func(context.Context, *inspect.Inspector) []string, given []string, prefix string) []string {
+func complete(command *cobra.Command, s *session.Session, list func(context.Context, *inspect.Inspector) []string, given []string, prefix string) []string {
+	if err := s.Settings().Fill(command); err != nil {
+		return nil // the unread settings may include a proxy
+	}
 	s.SetTimeout(min(s.Timeout(), completionTimeout))
-	client, err := s.Connect(ctx)
+	client, err := s.Connect(command.Context())
 	if err != nil {
 		return nil
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(ctx, s.Timeout())
+	ctx, cancel := context.WithTimeout(command.Context(), s.Timeout())
 	defer cancel()
 	all := list(ctx, inspect.New(client, inspect.SkipMinISR()))
 	all = slices.DeleteFunc(all, func(name string) bool {
