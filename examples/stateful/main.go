@@ -9,7 +9,8 @@
 // Use one database per group: two running groups would fence each other.
 //
 // It stops counting if the log was rewound, or if the counts are from another cluster; docs/library/stateful.md
-// says how to continue. Copy examples/internal/checkpoint with it.
+// says how to continue. Its offsets are in the table partitions. For a move, set topic and topic_id in both tables, in
+// one transaction. Copy examples/internal/checkpoint with it.
 package main
 
 import (
