@@ -3,6 +3,7 @@ package commit
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/groupkit/groupkit/internal/xtime"
@@ -15,26 +16,36 @@ import (
 // may describe records that this member is about to handle, and would then mislead the next owner. It retries until
 // ctx is canceled, which must happen before the partitions are released.
 func (c *Committer) DropUnknownEntries(ctx context.Context, parts []Partition) error {
-	for attempt := 1; len(parts) > 0; attempt++ {
-		err := c.dropUnknownEntries(ctx, parts)
-		if err == nil || ctx.Err() != nil {
+	for failures := 0; len(parts) > 0; {
+		err := c.dropUnknownEntries(ctx, parts[0])
+		if ctx.Err() != nil {
 			return ctx.Err()
 		}
+		if err == nil {
+			parts = parts[1:]
+			continue
+		}
+		failures++
 		err = fmt.Errorf("cannot replace a commit of a later release: %w", err)
-		c.cfg.Events.Emit(events.Event{Kind: events.CommitFailed, Attempt: attempt, Err: err})
-		xtime.Sleep(ctx, xsync.Backoff(attempt))
+		c.cfg.Events.Emit(events.Event{Kind: events.CommitFailed, Attempt: failures, Err: err})
+		xtime.Sleep(ctx, xsync.Backoff(failures))
 	}
 	return nil
 }
 
-// dropUnknownEntries reads the commits again, because a Seek or a new term may have changed them.
-func (c *Committer) dropUnknownEntries(ctx context.Context, parts []Partition) error {
+// dropUnknownEntries reads the commit again, because a Seek or a new term may have changed it. It takes one
+// partition, because other commits wait meanwhile.
+func (c *Committer) dropUnknownEntries(ctx context.Context, p Partition) error {
 	as, err := c.identity()
 	if err != nil {
 		return err
 	}
-	fetchErr := c.eachStored(ctx, parts, func(_ Partition, stored request.Commit) {
-		if err == nil && stored.Metadata.HasUnknown() {
+	ctx, cancel := context.WithTimeout(ctx, c.settings.Session/3)
+	defer cancel()
+	err = errors.New("the coordinator does not report it")
+	fetchErr := c.eachStored(ctx, []Partition{p}, func(_ Partition, stored request.Commit) {
+		err = nil
+		if stored.Metadata.HasUnknown() {
 			stored.Metadata = stored.Metadata.WithoutUnknown()
 			err = c.rewrite(ctx, as, stored)
 		}
