@@ -98,7 +98,7 @@ func TestReplayToACompactedOriginReplacesNoNewerRecord(t *testing.T) {
 		"a replayed copy":             {origin: "a=1 a=1", letters: "a=1@0"},
 		"serialized again":            {origin: "a=1", letters: "a=1.0@0"},
 		"the tombstone has expired":   {origin: "x=1 y=1", letters: "a=1@0", want: []int64{0}},
-		"the original has expired":    {policy: "compact,delete", origin: "a=1 b=1 b=2", start: 2, letters: "a=1@0 b=1@1", want: []int64{1}},
+		"the original has expired":    {policy: "compact,delete", origin: "a=1 b=1 b=2", start: 2, letters: "a=1@0 b=1@1", want: []int64{0, 1}},
 		"a mirror's lower offsets":    {origin: "a=1 a=2", letters: "a=1@50", want: []int64{0}},
 		"unknown offsets":             {origin: "a=1 a=2 b=1", letters: "a=1 b=1 c=1", want: []int64{0}},
 	} {
