@@ -255,3 +255,60 @@ func TestFailoverOfASeedAloneYieldsNoMetadata(t *testing.T) {
 		}
 	})
 }
+
+// Old brokers do not check the cluster of a connection, so kgo's heartbeats and fetches would stay in the source.
+func TestFailoverBehindAProxyMovesKgosOpenConnections(t *testing.T) {
+	for _, delay := range []time.Duration{0, 1700 * time.Millisecond} {
+		kafkatest.InVirtualTime(t, func(t *testing.T) {
+			f := kafkatest.NewProxiedFailover(t, topics)
+			var handled atomic.Int64
+			m := runMember(t, configOn(f, kgo.MaxVersions(kversion.V2_7_0())), each(func(context.Context, *kgo.Record) error {
+				handled.Add(1)
+				return nil
+			}))
+			send(t, f.Source, "early")
+			time.Sleep(seedIdle + delay)
+
+			f.Switch()
+			time.Sleep(7 * time.Minute) // kgo refreshes its metadata on a new connection
+			send(t, f.Source, "abandoned")
+			send(t, f.Mirror, "late")
+			time.Sleep(5 * time.Minute)
+			if got, err := handled.Load(), m.Health().Err; got != 2 || err != nil {
+				t.Errorf("got %d calls and the error %v, want 2 and none", got, err)
+			}
+		})
+	}
+}
+
+func TestFailoverDoesNotJudgeAPositionByTheMirrorsLog(t *testing.T) {
+	for _, delay := range []time.Duration{0, 1700 * time.Millisecond, 3300 * time.Millisecond} {
+		kafkatest.InVirtualTime(t, func(t *testing.T) {
+			f := kafkatest.NewFailover(t, topics)
+			for range 5 {
+				send(t, f.Source, "early")
+			}
+			send(t, f.Mirror, "expired")
+			if err := f.Mirror.DeleteRecords("in", 0, 1); err != nil {
+				t.Fatal(err)
+			}
+			cfg := configOn(f)
+			cfg.OnEvent = func(e member.Event) {
+				if e.Kind == member.EventOutOfRange {
+					t.Errorf("got the event %v, want none", e.Err)
+				}
+			}
+			runMember(t, cfg, each(func(context.Context, *kgo.Record) error { return nil }))
+			time.Sleep(seedIdle + delay)
+
+			f.Switch()
+			f.Source.Refuse()
+			time.Sleep(2 * time.Minute)
+			send(t, f.Mirror, "late")
+			time.Sleep(20 * time.Second)
+			if got := committedIn(f.Mirror); got != 2 {
+				t.Errorf("got the commit %d in the mirror, want 2", got)
+			}
+		})
+	}
+}
