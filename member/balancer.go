@@ -47,14 +47,13 @@ func BalancerEager() BalancerOption { return func(cfg *balancerConfig) { cfg.eag
 // assignor fails, panics, returns an invalid plan or takes more than 5 s,
 // members keep their partitions. If that leaves the group without any, polls
 // return the error, and the client rejoins after kgo.RetryBackoffFn. Otherwise a
-// partial assignor's unowned partitions wait for the next rebalance. A member with
+// partial assignor's unowned partitions await a rebalance. A member with
 // unreadable metadata gets no partitions. With a non-standard assignor, it keeps
 // KIP-848 members out of the group; see [HooksConfig.Announce].
 //
 // Use Hooks instead in these cases:
 //
-//   - You need [Hooks.Replan], or a feature of [HooksConfig], such as Lead,
-//     OnPlan, weights or events.
+//   - You need [Hooks.Replan], or a feature of [HooksConfig], such as Lead.
 //   - The assignor can fail or limits its moves. A Balancer cannot trigger
 //     rebalances in a consuming group, so it ignores [assign.LimitMoves] and
 //     [assign.Balanced.MaxMoves], with a warning.
