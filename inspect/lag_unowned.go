@@ -32,7 +32,7 @@ func findUnowned(group *Group) {
 	for _, m := range group.Members { // the rows of a share group name no member
 		deleteAssigned(unowned, m.Assigned)
 	}
-	private.Set(group.Lag, unowned)
+	private.Set(&group.Lag.sharedUnowned, unowned)
 }
 
 func deleteAssigned(unowned unownedPartitions, assigned []TopicPartitions) {
