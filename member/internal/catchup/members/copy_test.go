@@ -266,7 +266,7 @@ func (p *process) checkRequests(whileListing int) {
 	}
 	others := p.retryTopicSearches()
 	if p.w.job.Log == startAtEnd {
-		others++ // the member checks whether its group is new
+		others += 2 // the member checks whether its group is new, and whether it has come from another cluster
 	}
 	if early > others {
 		p.w.t.Errorf("got %d rounds of requests within a second of another, want at most %d", early, others)
