@@ -53,7 +53,8 @@ func BalancerEager() BalancerOption { return func(cfg *balancerConfig) { cfg.eag
 //
 // Use Hooks instead in these cases:
 //
-//   - You need [Hooks.Replan], or a feature of [HooksConfig], such as Lead.
+//   - You need [Hooks.Replan], or any feature of [HooksConfig], such as
+//     Lead.
 //   - The assignor can fail or limits its moves. A Balancer cannot trigger
 //     rebalances in a consuming group, so it ignores [assign.LimitMoves] and
 //     [assign.Balanced.MaxMoves], with a warning.
