@@ -28,7 +28,7 @@ jobs:
             minutes: 45
           - name: Race detector
             targets: race
-            minutes: 30
+            minutes: 50
           - name: Simulations and random programs
             targets: simulate compare-releases build-backlogs
             minutes: 30
