@@ -157,7 +157,7 @@ func decryptInPlace(s *habitScene) {
 		s.Fatal(err)
 	}
 
-	writes := 0
+	stored, writes := harness.NewRecordLog(), 0
 	s.start(runningUntil(member.Sink(member.SinkConfig{}, func(_ context.Context, records []*kgo.Record) error {
 		for _, r := range records {
 			if _, err := aead.Open(r.Value[:0], nonce, r.Value, nil); err != nil {
@@ -168,9 +168,15 @@ func decryptInPlace(s *habitScene) {
 		if writes == 1 {
 			return member.Unavailable(errors.New("connection refused"))
 		}
+		for _, r := range records {
+			stored.Add(r)
+		}
 		return nil
 	})))
-	s.wantStopped("clone", 0)
+	s.awaitCommit()
+	if got := stored.Distinct(); got != habitRecords {
+		s.Errorf("got %d decrypted records, want %d", got, habitRecords)
+	}
 }
 
 func logAnOutage(s *habitScene) {
