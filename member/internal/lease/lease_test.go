@@ -64,6 +64,28 @@ func TestALeaseExpiresByTheEarlierOfTwoClocks(t *testing.T) {
 	}
 }
 
+func TestALeaseThatWasFoundValidStillExpiresEarly(t *testing.T) {
+	now := time.Now()
+	later := now.Add(5 * time.Second)
+	for name, c := range map[string]struct {
+		change func(*Lease)
+		at     time.Time
+	}{
+		"shorter session":   {func(l *Lease) { l.setSession(time.Second) }, later},
+		"limit":             {func(l *Lease) { l.setLimit(now.Add(2 * time.Second)) }, later},
+		"earlier start":     {func(l *Lease) { l.restart(now.Add(-8*time.Second), nil) }, later},
+		"machine suspended": {func(*Lease) {}, clocktest.Step(t, later, time.Minute)},
+		"found expired":     {func(l *Lease) { l.Expired(now.Add(time.Minute)) }, later},
+	} {
+		l := New(tenSeconds, now)
+		before := l.Expired(later)
+		c.change(l)
+		if after := l.Expired(c.at); before || !after {
+			t.Errorf("%s: got Expired %t and then %t, want false and then true", name, before, after)
+		}
+	}
+}
+
 func TestContextReportsTheExpiryWithoutAKeeper(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New(tenSeconds, time.Now())
