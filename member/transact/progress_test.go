@@ -124,23 +124,34 @@ func TestPacingTradesTransactionsForLatency(t *testing.T) {
 }
 
 func TestPacingJoinsTheFetchesOfABacklog(t *testing.T) {
-	test(t, 1, func(t *testing.T, p *pipeline) {
-		for range 30 {
-			p.send(20)
-		}
-		link := p.link()
-		link.OnRequest(func(_ *greynet.Conn, key kmsg.Key) {
-			if key == kmsg.Fetch {
-				time.Sleep(50 * time.Millisecond)
-			}
+	for name, c := range map[string]struct {
+		fetch       time.Duration
+		least, most int // transactions
+	}{
+		"quick fetches":    {50 * time.Millisecond, 1, 6},
+		"under load":       {400 * time.Millisecond, 4, 7}, // output waits 3 s at most
+		"fetches that lag": {time.Second, 25, 30},
+	} {
+		t.Run(name, func(t *testing.T) {
+			test(t, 1, func(t *testing.T, p *pipeline) {
+				for range 30 {
+					p.send(20)
+				}
+				link := p.link()
+				link.OnRequest(func(_ *greynet.Conn, key kmsg.Key) {
+					if key == kmsg.Fetch {
+						time.Sleep(c.fetch)
+					}
+				})
+				ends := p.watch(kmsg.EndTxn)
+				p.runOver(link, 10*time.Second+30*c.fetch, config(kgo.FetchMaxPartitionBytes(100)), forward) // one producer batch per fetch
+				p.expect()
+				if got := len(ends()); got < c.least || got > c.most {
+					t.Errorf("got %d transactions for 30 fetches, want %d to %d", got, c.least, c.most)
+				}
+			})
 		})
-		ends := p.watch(kmsg.EndTxn)
-		p.runOver(link, 10*time.Second, config(kgo.FetchMaxPartitionBytes(100)), forward) // one producer batch per fetch
-		p.expect()
-		if got := len(ends()); got > 6 {
-			t.Errorf("got %d transactions for 30 fetches, want at most 6", got)
-		}
-	})
+	}
 }
 
 func TestPacingLetsNoSlowTransactionDelayAnother(t *testing.T) {
