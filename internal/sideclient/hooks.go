@@ -10,23 +10,33 @@ import (
 	"github.com/groupkit/groupkit/internal/kgox"
 )
 
-// An UnsharedHook follows the state of its own client, so ProduceHooks omits it.
+// An UnsharedHook follows the state of its own client, and keeps no record that is written, so ProduceHooks omits it.
 type UnsharedHook interface{ Unshared() }
 
 // ProduceHooks returns an option that forwards to the client's produce hooks. Other hooks are
 // omitted, because plugins register and unregister metrics when a client opens and closes.
-func ProduceHooks(client *kgo.Client) kgo.Opt {
+func ProduceHooks(client *kgo.Client) kgo.Opt { return kgo.WithHooks(produceHooksOf(client)) }
+
+// ShowsOutput reports whether user code, which may keep them, gets the records that the client or a side client produces.
+func ShowsOutput(client *kgo.Client) bool {
+	hooks := produceHooksOf(client)
+	hasHooks := len(hooks.buffered)+len(hooks.partitioned)+len(hooks.unbuffered) > 0
+	isPartitioner := func(opt kgo.Opt) bool { return kgox.OptionName(opt) == "RecordPartitioner" }
+	return hasHooks || slices.ContainsFunc(client.Opts(), isPartitioner)
+}
+
+func produceHooksOf(client *kgo.Client) *produceHooks {
 	hooks := slices.Clone(kgox.Value[[]kgo.Hook](client, kgo.WithHooks))
 	hooks = slices.DeleteFunc(hooks, func(hook kgo.Hook) bool {
 		_, unshared := hook.(UnsharedHook)
 		return unshared
 	})
-	return kgo.WithHooks(&produceHooks{
+	return &produceHooks{
 		buffered:    implementing[kgo.HookProduceRecordBuffered](hooks),
 		partitioned: implementing[kgo.HookProduceRecordPartitioned](hooks),
 		unbuffered:  implementing[kgo.HookProduceRecordUnbuffered](hooks),
 		written:     implementing[kgo.HookProduceBatchWritten](hooks),
-	})
+	}
 }
 
 // produceHooks are selected in advance, because type assertions for each record are slow.

@@ -179,11 +179,11 @@ func TestHooksSeeTheProducers(t *testing.T) {
 	})
 }
 
-// largeWrites counts the requests of more than 1 MiB.
+// largeWrites counts the requests of more than 2 MiB.
 type largeWrites struct{ atomic.Int64 }
 
 func (w *largeWrites) OnBrokerWrite(_ kgo.BrokerMetadata, _ int16, bytes int, _, _ time.Duration, _ error) {
-	if bytes > 1<<20 {
+	if bytes > 2<<20 {
 		w.Add(1)
 	}
 }

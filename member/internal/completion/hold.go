@@ -43,12 +43,17 @@ func (h *Hold[W]) Narrow(to Range) bool {
 	if failed := c.Failed(); failed != nil && failed.From <= to.From {
 		return false
 	}
-	c.holds.remove(h)
 	h.Range = to
-	c.holds.insert(h)
+	if h.next != nil && h.next.From < h.From {
+		c.holds.remove(h)
+		c.holds.insert(h)
+	}
 	c.update()
 	return true
 }
+
+// Extend makes a pending hold also cover the later records of its batch, up to a number.
+func (h *Hold[W]) Extend(to int64) { h.To = to }
 
 // Fail notes that the work has failed, and cancels the other work for its records and all later ones. The chain
 // becomes ready when the earlier work has settled. Fail does nothing unless the hold is pending.

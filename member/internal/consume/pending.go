@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/member/internal/blocked"
+	"github.com/groupkit/groupkit/member/internal/buffer"
 	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/lifecycle"
@@ -28,7 +29,8 @@ type pendingState struct {
 	expired bool     // the drain has timed out
 	reports []report // for monitors and membertest, which run without the lock
 
-	unowned unownedFailure // the latest
+	unowned   unownedFailure // the latest
+	lastBlock buffer.Extent  // what the latest outputBlock holds
 
 	// rejectedTo is the number after the newest record whose output may have been in a rejected producer batch.
 	// Earlier records are redelivered in isolated calls, or a bad one would fail its predecessors again and again.
