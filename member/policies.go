@@ -21,6 +21,10 @@ const (
 	// a key are unordered. Config.Concurrency limits the number of concurrent
 	// calls, and Config.MaxAhead limits how far they get ahead of the oldest
 	// unhandled record. [Config.OrderKey] selects another key than the record's.
+	//
+	// A key that keeps failing stops its partition after MaxAhead records, and each
+	// deploy meanwhile redelivers up to that many. If a key can fail for minutes, set
+	// [Config.RetryDelays], which gives up that key's order.
 	ByKey
 )
 
