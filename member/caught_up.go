@@ -18,13 +18,12 @@ var (
 )
 
 // WaitCaughtUp returns nil once the group has committed every record that the
-// member's topics held when it was called. Use it to end a batch job, or to become
-// ready after loading a cache. Call it on another goroutine than Run, and give ctx
-// a deadline; see the example. It may be called before Run, repeatedly and
-// concurrently, and the member keeps running.
+// member's topics held when it was called. Use it to end a batch job. Call it on
+// another goroutine than Run, and give ctx a deadline; see the example. It may be
+// called before Run, repeatedly and concurrently, and the member keeps running.
 //
-// For a cache, give each process a new group ID at each start. Commits outlast the
-// cache, so with an earlier ID the call returns while the cache is empty.
+// To load a cache, use a kgo client without a group instead. A group's commits
+// outlast the cache, so after a restart the call would return while it is empty.
 //
 // Every copy of a program waits for the whole group, and for the transactions that
 // were open at the call. It keeps waiting while a topic is missing or denied, a
