@@ -18,6 +18,9 @@
 // have no labels or data unless [Label] or [EachMember] supplies them. [Topics],
 // [EqualSubscriptions] and [Where] rule out groups that you never have.
 //
+// The topics have generated names. A pin or a rule that names one of your topics is
+// therefore tested only if you pass that topic to [Topics].
+//
 // # The rules
 //
 //   - The assignor has a name, and neither returns an error nor panics.
