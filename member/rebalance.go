@@ -60,8 +60,7 @@ func newRebalance(p planner.Proposal) Rebalance {
 // A CauseKind classifies the reason for a rebalance.
 type CauseKind string
 
-// The kinds of causes. The leader detects most of them by comparing the group's
-// members and topics with those of the last rebalance that it completed.
+// The kinds of causes.
 const (
 	// CauseFirst means that this is the member's first rebalance as leader. It
 	// has no earlier state of the group to compare with, so it cannot tell what
