@@ -70,6 +70,7 @@ type gridTally struct {
 const gridTallyStep = 1024
 
 func (w *gridWork) tally(r *kgo.Record) {
+	readRecord(r)
 	t := &w.tallies[r.Partition]
 	if r.Offset != t.next {
 		gridMust(fmt.Errorf("partition %d: got offset %d, want %d", r.Partition, r.Offset, t.next))

@@ -129,7 +129,7 @@ func (w *gridWork) plainLoop(ctx context.Context) {
 		fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 			switch w.handler {
 			case gridFree, gridPerCall:
-				w.ledger.note(p.Records...)
+				w.handle(p.Records...)
 			case gridEach:
 				for _, r := range p.Records {
 					w.tally(r)
@@ -192,12 +192,43 @@ func (w *gridWork) call(records []*kgo.Record) {
 	if w.handler == gridPerCall {
 		time.Sleep(gridCallTime)
 	}
+	w.handle(records...)
+}
+
+// handle reads records, and notes them as handled.
+func (w *gridWork) handle(records ...*kgo.Record) {
+	for _, r := range records {
+		readRecord(r)
+	}
 	w.ledger.note(records...)
+}
+
+// readRecord loads every cache line of a record's bytes, as a handler that decodes them would. Otherwise, a
+// Member's checksum would pay for the first read, and a peer would never pay for it.
+//
+//go:noinline
+func readRecord(r *kgo.Record) byte {
+	sum := readBytes(r.Key) + readBytes(r.Value)
+	for _, header := range r.Headers {
+		sum += readBytes(header.Value)
+	}
+	return sum
+}
+
+func readBytes(data []byte) (sum byte) {
+	const cacheLine = 64
+	if len(data) == 0 {
+		return 0
+	}
+	for i := 0; i < len(data); i += cacheLine {
+		sum += data[i]
+	}
+	return sum + data[len(data)-1] // data need not start at a line
 }
 
 func (w *gridWork) record(r *kgo.Record) {
 	time.Sleep(time.Millisecond)
-	w.ledger.note(r)
+	w.handle(r)
 }
 
 // each returns the records that it handled before ctx was canceled.
@@ -214,6 +245,7 @@ func (w *gridWork) each(ctx context.Context, records []*kgo.Record) []*kgo.Recor
 // result is the output for a record. It is short, or forwarding a backlog would measure the disk.
 // After the send time, it holds the input's offset and partition.
 func (w *gridWork) result(r *kgo.Record) *kgo.Record {
+	readRecord(r)
 	binary.BigEndian.PutUint64(r.Value[8:], uint64(r.Offset))
 	binary.BigEndian.PutUint32(r.Value[16:], uint32(r.Partition))
 	return &kgo.Record{Topic: w.output, Partition: r.Partition % gridOutputPartitions, Value: r.Value[:gridLiveBytes]}

@@ -18,7 +18,7 @@ const (
 // insert stands in for a bulk write.
 func (w *gridWork) insert(_ context.Context, records []*kgo.Record) error {
 	time.Sleep(gridCallTime)
-	w.ledger.note(records...)
+	w.handle(records...)
 	return nil
 }
 

@@ -134,8 +134,9 @@ func (c gridCell) peers() []gridSide {
 //
 //   - Workloads are named traffic/handler/partitions. A backlog has 1 KiB records, unless the name gives their size
 //     and compression.
-//   - The handler does nothing (free), takes a fixed time per record or per call, or produces each record to another
-//     topic (forward). The handler each is free with member.Each. A sink takes 50 ms to write up to 10,000 records.
+//   - Every handler reads each cache line of its records. It then does nothing (free), takes a fixed time per record
+//     or per call, or produces each record to another topic (forward). The handler each is free with member.Each.
+//     A sink takes 50 ms to write up to 10,000 records.
 //   - Values are medians of at least five rounds of 2 s. Each cell divides the Member's result by that of the best
 //     peer for that column. For CPU and memory, peers with under half the best throughput are ignored.
 //   - The peak heap includes garbage. That of a sink holds both the queued records and those that await a write.

@@ -50,6 +50,7 @@ func (j *copyJob) OnProduceRecordBuffered(*kgo.Record) {
 }
 
 func (j *copyJob) output(r *kgo.Record) *kgo.Record {
+	readRecord(r)
 	return &kgo.Record{Topic: j.to, Key: r.Key, Value: r.Value, Timestamp: r.Timestamp}
 }
 
