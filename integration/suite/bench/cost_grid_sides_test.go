@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -24,12 +25,22 @@ const (
 	gridParallel gridSide = "goroutine per partition"
 	gridDefaults gridSide = "plain loop, kgo defaults"
 	gridBatching gridSide = "batching loop"
+
+	// gridLarge is a suffix for a peer that fetches and queues gridLargeFetchBytes, in equal shares per partition.
+	gridLarge = ", large fetches"
 )
+
+// gridLargeFetchBytes is close to the most that a broker returns by default (fetch.max.bytes, 55 MiB).
+const gridLargeFetchBytes = 48 << 20
 
 // gridFetch holds the fetch settings that the peers share with a Member.
 type gridFetch struct {
 	MaxWait                     time.Duration
 	MaxBytes, MaxPartitionBytes int32
+}
+
+func (f gridFetch) options() []kgo.Opt {
+	return []kgo.Opt{kgo.FetchMaxWait(f.MaxWait), kgo.FetchMaxBytes(f.MaxBytes), kgo.FetchMaxPartitionBytes(f.MaxPartitionBytes)}
 }
 
 func memberFetchSettings(b *testing.B, seeds []string, topic string) gridFetch {
@@ -43,6 +54,15 @@ func memberFetchSettings(b *testing.B, seeds []string, topic string) gridFetch {
 		MaxBytes:          32 << 20, // to which a Member raises it while its handlers keep up
 		MaxPartitionBytes: m.Client().OptValue(kgo.FetchMaxPartitionBytes).(int32),
 	}
+}
+
+// peer returns the job's side without the suffix gridLarge, and its fetch settings.
+func (j *gridJob) peer() (gridSide, gridFetch) {
+	loop, large := strings.CutSuffix(string(j.Side), gridLarge)
+	if !large {
+		return j.Side, j.Fetch
+	}
+	return gridSide(loop), gridFetch{j.Fetch.MaxWait, gridLargeFetchBytes, gridLargeFetchBytes / j.Cell.Partitions}
 }
 
 // consume runs the job's side until ctx is canceled, and commits the handled records.
@@ -70,8 +90,9 @@ func (j *gridJob) consume(ctx context.Context, ledger *gridLedger, download *gri
 
 	// The peers commit in the background. They are alone in their group, and ignore rebalances.
 	opts = append(opts, kgo.ConsumerGroup(j.Group), kgo.ConsumeTopics(j.Topic), kgo.AutoCommitMarks(), kgo.AutoCommitInterval(time.Second))
-	if j.Side != gridDefaults {
-		opts = append(opts, kgo.FetchMaxWait(j.Fetch.MaxWait), kgo.FetchMaxBytes(j.Fetch.MaxBytes), kgo.FetchMaxPartitionBytes(j.Fetch.MaxPartitionBytes))
+	loop, fetch := j.peer()
+	if loop != gridDefaults {
+		opts = append(opts, fetch.options()...)
 	}
 	client, err := kgo.NewClient(opts...)
 	if err != nil {
@@ -79,11 +100,11 @@ func (j *gridJob) consume(ctx context.Context, ledger *gridLedger, download *gri
 	}
 	defer client.Close()
 	work.client = client
-	switch j.Side {
+	switch loop {
 	case gridBatching:
 		work.sinkLoop(ctx)
 	case gridParallel:
-		work.parallelLoop(ctx, j.Cell.Partitions, int(j.Fetch.MaxPartitionBytes))
+		work.parallelLoop(ctx, j.Cell.Partitions, int(fetch.MaxPartitionBytes))
 	default:
 		work.plainLoop(ctx)
 	}
@@ -143,7 +164,7 @@ func (w *gridWork) plainLoop(ctx context.Context) {
 }
 
 // parallelLoop passes records to a goroutine per partition, which handles all that is queued in one
-// call. A queue holds as much as one fetch can, which is also the limit of a Member's call.
+// call. A queue holds as much as one fetch can. Without gridLarge, that is also the limit of a Member's call.
 func (w *gridWork) parallelLoop(ctx context.Context, partitions int32, queueBytes int) {
 	var workers sync.WaitGroup
 	defer workers.Wait()

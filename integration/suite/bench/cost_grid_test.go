@@ -115,6 +115,8 @@ func (c gridCell) peers() []gridSide {
 		return []gridSide{gridPlain, gridDefaults}
 	case c.Rate == gridBacklog && c.Handler == gridFree:
 		return []gridSide{gridPlain, gridParallel, gridDefaults}
+	case c.Rate == gridBacklog && c.Handler == gridPerCall:
+		return []gridSide{gridPlain + gridLarge, gridParallel + gridLarge}
 	}
 	return []gridSide{gridPlain, gridParallel}
 }
@@ -125,7 +127,8 @@ func (c gridCell) peers() []gridSide {
 //
 // The consumers take turns, and each is measured for gridWindow after a warm-up. The peers use the Member's
 // fetch settings, and all consumers commit every second. Backlogs with the handler free or each add a poll
-// loop with kgo's defaults. The peer of a sink is a loop that fills the next batch during a write.
+// loop with kgo's defaults. The peer of a sink is a loop that fills the next batch during a write. Where the
+// size of a fetch would limit the peers, they have large fetches: 48 MiB, or 4 MiB for each of 12 partitions.
 //
 // It fails if a side loses, duplicates or reorders records. A missed target is only marked, because
 // it depends on the machine.
@@ -139,6 +142,8 @@ func (c gridCell) peers() []gridSide {
 //     A sink takes 50 ms to write up to 10,000 records.
 //   - Values are medians of at least five rounds of 2 s. Each cell divides the Member's result by that of the best
 //     peer for that column. For CPU and memory, peers with under half the best throughput are ignored.
+//   - A Member's call gets at most 1 MiB. That limits it to about 240,000 records per second in
+//     backlog/50ms-call/12p, where a peer's call gets all that it has fetched.
 //   - The peak heap includes garbage. That of a sink holds both the queued records and those that await a write.
 //   - With a slow handler and a compressed backlog, all sides decode far more records than they handle in a round.
 //     CPU time and allocations then mostly compare their prefetching.
