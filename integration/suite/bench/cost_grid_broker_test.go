@@ -49,12 +49,7 @@ type gridTopic struct {
 	ends []int64 // by partition, the offset of the next record
 }
 
-func (t *gridTopic) records() (n int64) {
-	for _, end := range t.ends {
-		n += end
-	}
-	return n
-}
+func (t *gridTopic) records() int64 { return sumOf(t.ends) }
 
 func newGridBroker(b *testing.B, seeds []string) *gridBroker {
 	client, err := kgo.NewClient(kgo.SeedBrokers(seeds...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // gridJobVariable holds a gridJob as JSON. If it is set, BenchmarkGrid runs that job and exits.
@@ -78,70 +79,86 @@ func (j *gridJob) run() error {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
-	var consuming sync.WaitGroup
 	download := &gridDownload{next: slices.Clone(j.Start)}
-	consuming.Go(func() { gridMust(j.consume(ctx, ledger, download)) })
+	hooks, measure := []kgo.Hook{download}, j.measureLive
+	if j.Cell.Rate == gridBacklog {
+		clock := &gridClock{start: sync.OnceValue(func() gridMeter { return j.startMeter(ledger) })}
+		hooks = append(hooks, clock)
+		measure = func(ledger *gridLedger) (gridReport, error) { return j.measureBacklog(ledger, clock) }
+	}
+	var consuming sync.WaitGroup
+	consuming.Go(func() { gridMust(j.consume(ctx, ledger, hooks)) })
 	if err := ledger.awaitMore(0); err != nil {
 		return err
 	}
-	warm := time.Now().Add(j.Window / 4)
-	span := gridSpan{warm.UnixNano(), warm.Add(j.Window).UnixNano()}
-	ledger.measure(span)
-	in, out := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
-	if err := out.Encode(span); err != nil {
-		return err
-	}
-
-	measure := j.measureLive
-	if j.Cell.Rate == gridBacklog {
-		measure = j.measureBacklog
-	}
-	report, err := measure(ledger, warm, in)
+	report, err := measure(ledger)
 	if err != nil {
 		return err
 	}
 	stop()
 	consuming.Wait()
-	report.Fetched = float64(download.Load()) / float64(download.records(j.Start))
+	report.Fetched = float64(download.Load()) / float64(sumOf(download.next)-sumOf(j.Start))
 	if report.Next, report.Latencies, err = ledger.result(); err != nil {
 		return err
 	}
-	return out.Encode(report)
+	return json.NewEncoder(os.Stdout).Encode(report)
 }
 
-func (j *gridJob) measureLive(ledger *gridLedger, warm time.Time, in *json.Decoder) (gridReport, error) {
+// measureLive tells the parent when to measure, and then learns how many records the parent has sent.
+func (j *gridJob) measureLive(ledger *gridLedger) (gridReport, error) {
+	warm := time.Now().Add(j.Window / 4)
+	span := gridSpan{warm.UnixNano(), warm.Add(j.Window).UnixNano()}
+	ledger.measure(span)
+	if err := json.NewEncoder(os.Stdout).Encode(span); err != nil {
+		return gridReport{}, err
+	}
 	time.Sleep(time.Until(warm))
-	stop := j.startMeter(ledger)
+	meter := j.startMeter(ledger)
 	time.Sleep(time.Until(warm.Add(j.Window)))
-	report := stop()
+	report := meter.stop()
 	var total int64
-	if err := in.Decode(&total); err != nil {
+	if err := json.NewDecoder(os.Stdin).Decode(&total); err != nil {
 		return report, err
 	}
-	return report, ledger.await(total, total, time.Now().Add(gridGrace))
+	return report, ledger.await(total, time.Now().Add(gridGrace))
 }
 
-// measureBacklog starts after the warm-up or a sixth of the backlog, and stops after the window or
-// the last record. Progress comes in steps of up to a whole fetch, so both ends follow a step.
-func (j *gridJob) measureBacklog(ledger *gridLedger, warm time.Time, in *json.Decoder) (gridReport, error) {
-	var total int64
-	if err := in.Decode(&total); err != nil {
-		return gridReport{}, err
-	}
-	if err := ledger.await(total/6, total, warm); err != nil {
-		return gridReport{}, err
-	}
-	stop := j.startMeter(ledger)
-	err := ledger.await(total, total, time.Now().Add(j.Window))
-	report := stop()
-	if err == nil && report.Records == 0 {
-		err = fmt.Errorf("the warm-up consumed the whole backlog; raise %s", gridWindowVariable)
-	}
-	return report, err
+// measureBacklog stops after the window or the last record. Progress comes in steps of up to a whole
+// fetch, so the end follows a step.
+func (j *gridJob) measureBacklog(ledger *gridLedger, clock *gridClock) (gridReport, error) {
+	meter := clock.start() // running since the first fetch
+	err := ledger.await(sumOf(j.End)-sumOf(j.Start), meter.began.Add(j.Window))
+	return meter.stop(), err
 }
 
-// startMeter measures this process until stop is called.
-func (j *gridJob) startMeter(ledger *gridLedger) (stop func() gridReport) {
+func sumOf(offsets []int64) (sum int64) {
+	for _, offset := range offsets {
+		sum += offset
+	}
+	return sum
+}
+
+// A gridClock is a kgo hook that starts a meter at the first fetch request. Any later start would credit a side
+// with the records that it has fetched by then.
+type gridClock struct {
+	start func() gridMeter // returns the same meter each time
+}
+
+// OnBrokerWrite implements kgo.HookBrokerWrite.
+func (c *gridClock) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if kmsg.Key(key) == kmsg.Fetch {
+		c.start()
+	}
+}
+
+// A gridMeter measures this process until stop is called.
+type gridMeter struct {
+	began time.Time
+	stop  func() gridReport
+}
+
+func (j *gridJob) startMeter(ledger *gridLedger) gridMeter {
+	began, handled, cpu, allocated := time.Now(), ledger.handled.Load(), processorTime(), allocatedBytes()
 	stopProfile := func() {}
 	if j.Profile != "" {
 		file, err := os.Create(j.Profile)
@@ -164,19 +181,14 @@ func (j *gridJob) startMeter(ledger *gridLedger) (stop func() gridReport) {
 			}
 		}
 	}()
-	allocated := allocatedBytes()
-	began, handled, cpu := time.Now(), ledger.handled.Load(), processorTime()
-	return func() gridReport {
+	return gridMeter{began, func() gridReport {
 		report := gridReport{Elapsed: time.Since(began), Records: ledger.handled.Load() - handled, CPU: processorTime() - cpu}
 		report.Allocated = float64(allocatedBytes()-allocated) / float64(max(report.Records, 1)) // JSON has no infinity
-		if j.Cell.Rate == gridBacklog {                                                          // records that the warm-up has prefetched would count as free
-			report.Allocated = float64(allocatedBytes()) / float64(handled+report.Records)
-		}
 		close(done)
 		report.PeakHeap = <-peak
 		stopProfile()
 		return report
-	}
+	}}
 }
 
 func allocatedBytes() uint64 {
@@ -194,13 +206,6 @@ type gridDownload struct {
 // OnFetchRecordBuffered implements kgo.HookFetchRecordBuffered.
 func (d *gridDownload) OnFetchRecordBuffered(r *kgo.Record) {
 	d.next[r.Partition] = max(d.next[r.Partition], r.Offset+1)
-}
-
-func (d *gridDownload) records(start []int64) (n int64) {
-	for partition, next := range d.next {
-		n += next - start[partition]
-	}
-	return n
 }
 
 // A gridLedger checks that each record is handled once and in order, and keeps latencies.
@@ -251,10 +256,10 @@ func (l *gridLedger) result() (next []int64, latencies []time.Duration, err erro
 	return l.next, l.latencies, l.err
 }
 
-// await waits until enough of total records are handled. After the deadline any progress will do,
+// await waits until total records are handled. After the deadline any progress will do,
 // which tells a side that is slow from one that has lost the remaining records.
-func (l *gridLedger) await(enough, total int64, deadline time.Time) error {
-	for handled := l.handled.Load(); handled < enough; handled = l.handled.Load() {
+func (l *gridLedger) await(total int64, deadline time.Time) error {
+	for handled := l.handled.Load(); handled < total; handled = l.handled.Load() {
 		late := time.Now().After(deadline)
 		if err := l.awaitMore(handled); err != nil {
 			return fmt.Errorf("got %d records, want %d: %w", handled, total, err)
@@ -298,7 +303,7 @@ func TestGridLedgerDetectsLossAndDuplicates(t *testing.T) {
 					ledger.note(&kgo.Record{Offset: offset, Value: make([]byte, 8)})
 				}
 			})
-			missing := ledger.await(3, 3, time.Now().Add(time.Minute))
+			missing := ledger.await(3, time.Now().Add(time.Minute))
 			handling.Wait()
 			_, _, violation := ledger.result()
 			if err := errors.Join(missing, violation); (err == nil) != c.ok {

@@ -66,9 +66,9 @@ func (j *gridJob) peer() (gridSide, gridFetch) {
 }
 
 // consume runs the job's side until ctx is canceled, and commits the handled records.
-func (j *gridJob) consume(ctx context.Context, ledger *gridLedger, download *gridDownload) error {
+func (j *gridJob) consume(ctx context.Context, ledger *gridLedger, hooks []kgo.Hook) error {
 	// Forwarders choose the output partition, so that acknowledgements arrive in input order.
-	opts := []kgo.Opt{kgo.SeedBrokers(j.Seeds...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.WithHooks(download)}
+	opts := []kgo.Opt{kgo.SeedBrokers(j.Seeds...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.WithHooks(hooks...)}
 	if j.Side == gridNoLinger {
 		opts = append(opts, kgo.ProducerLinger(0))
 	}

@@ -125,10 +125,14 @@ func (c gridCell) peers() []gridSide {
 // gridCells, and prints a Markdown table of medians. Every run is a new consumer group in a child
 // process, so that CPU time and heap are the consumer's alone; this process produces.
 //
-// The consumers take turns, and each is measured for gridWindow after a warm-up. The peers use the Member's
-// fetch settings, and all consumers commit every second. Backlogs with the handler free or each add a poll
-// loop with kgo's defaults. The peer of a sink is a loop that fills the next batch during a write. Where the
-// size of a fetch would limit the peers, they have large fetches: 48 MiB, or 4 MiB for each of 12 partitions.
+// The consumers take turns. Live traffic is measured for gridWindow after a warm-up. A backlog is measured from
+// the first fetch request, for gridWindow or until its last record. CPU time, allocations and heap cover the
+// same span as throughput.
+//
+// The peers use the Member's fetch settings, and all consumers commit every second. Backlogs with the handler
+// free or each add a poll loop with kgo's defaults. The peer of a sink is a loop that fills the next batch during
+// a write. Where the size of a fetch would limit the peers, they have large fetches: 48 MiB, or 4 MiB for each of
+// 12 partitions.
 //
 // It fails if a side loses, duplicates or reorders records. A missed target is only marked, because
 // it depends on the machine.
@@ -145,8 +149,8 @@ func (c gridCell) peers() []gridSide {
 //   - A Member's call gets at most 1 MiB. That limits it to about 240,000 records per second in
 //     backlog/50ms-call/12p, where a peer's call gets all that it has fetched.
 //   - The peak heap includes garbage. That of a sink holds both the queued records and those that await a write.
-//   - With a slow handler and a compressed backlog, all sides decode far more records than they handle in a round.
-//     CPU time and allocations then mostly compare their prefetching.
+//   - A slow handler does not finish its backlog, and a side also pays for the records that it has fetched but not
+//     handled. If the backlog is compressed, CPU time and allocations mostly compare that prefetching.
 //   - With live traffic, CPU time depends on the number of fetches and handler calls. The plain loop makes one call
 //     per poll, so it fetches far less often if calls are slow.
 //   - Member.Produce copies its output, checks the lease and tracks the acknowledgement in each call. Its latency
@@ -271,8 +275,8 @@ func (g *grid) run(cell gridCell, side gridSide, topic *gridTopic, profile strin
 // runChild runs a job, and produces its live traffic. measured is the number of records that were
 // sent within the window.
 //
-// The child writes a gridSpan when it has joined, reads the number of records that it has to
-// handle, and writes a gridReport.
+// With live traffic, the child writes a gridSpan when it has joined, and reads the number of records
+// that it has to handle. Every child ends by writing a gridReport.
 func (g *grid) runChild(job gridJob, topic *gridTopic) (report gridReport, measured int, err error) {
 	text, err := json.Marshal(job)
 	if err != nil {
@@ -290,19 +294,15 @@ func (g *grid) runChild(job gridJob, topic *gridTopic) (report gridReport, measu
 	defer stdin.Close()
 
 	from := json.NewDecoder(stdout)
-	var span gridSpan
-	if err := from.Decode(&span); err != nil {
-		return report, 0, err
-	}
 	if job.Cell.Rate != gridBacklog {
+		var span gridSpan
+		if err := from.Decode(&span); err != nil {
+			return report, 0, err
+		}
 		measured = g.broker.stream(topic, job.Cell.Rate, span)
-	}
-	var total int64
-	for partition, end := range topic.ends {
-		total += end - job.Start[partition]
-	}
-	if err := json.NewEncoder(stdin).Encode(total); err != nil {
-		return report, 0, err
+		if err := json.NewEncoder(stdin).Encode(topic.records() - sumOf(job.Start)); err != nil {
+			return report, 0, err
+		}
 	}
 	err = from.Decode(&report)
 	return report, measured, err
