@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -34,7 +35,7 @@ type gridBroker struct {
 	failed atomic.Pointer[error] // the first produce error
 
 	inputs map[gridInput]*gridTopic
-	output *gridTopic // of forwarders
+	output *gridTopic // of live forwarders
 }
 
 // Cells with the same gridInput share a topic.
@@ -67,19 +68,26 @@ func newGridBroker(b *testing.B, seeds []string) *gridBroker {
 	return g
 }
 
-// create returns a new topic whose partitions have all accepted a record.
+// create returns a new topic whose partitions have all accepted a record. It is deleted after the benchmark.
 func (g *gridBroker) create(partitions int32) *gridTopic {
-	topic := &gridTopic{name: fmt.Sprintf("grid-%d", time.Now().UnixNano()), ends: make([]int64, partitions)}
+	topic, _ := g.createTemporary(partitions)
+	return topic
+}
+
+// createTemporary is like create, and also returns a function that deletes the topic early.
+func (g *gridBroker) createTemporary(partitions int32) (topic *gridTopic, remove func()) {
+	topic = &gridTopic{name: fmt.Sprintf("grid-%d", time.Now().UnixNano()), ends: make([]int64, partitions)}
 	if _, err := g.admin.CreateTopic(g.b.Context(), partitions, 1, nil, topic.name); err != nil {
 		g.b.Fatalf("creating a topic on %v: %v", g.seeds, err)
 	}
-	g.b.Cleanup(func() {
+	remove = sync.OnceFunc(func() {
 		if _, err := g.admin.DeleteTopic(context.Background(), topic.name); err != nil {
 			g.b.Errorf("deleting topic %s: %v", topic.name, err)
 		}
 	})
+	g.b.Cleanup(remove)
 	g.prime(topic, partitions)
-	return topic
+	return topic, remove
 }
 
 // input returns the topic of a cell, and creates it on first use.

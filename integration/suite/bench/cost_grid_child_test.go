@@ -33,6 +33,7 @@ type gridJob struct {
 	Cell                 gridCell
 	Side                 gridSide
 	Seeds                []string
+	Proxy                string // the address through which the side reaches the broker, if any
 	Group, Topic, Output string
 	Start                []int64 // the group's committed offsets, by partition
 	End                  []int64 // of a backlog, by partition
@@ -40,6 +41,9 @@ type gridJob struct {
 	Window               time.Duration
 	Profile              string // the file for a CPU profile of the window, if any
 }
+
+// backlog returns the number of records in the job's backlog.
+func (j *gridJob) backlog() int64 { return sumOf(j.End) - sumOf(j.Start) }
 
 // A gridSpan is the measured window of live traffic, in Unix nanoseconds.
 type gridSpan struct{ From, To int64 }
@@ -50,9 +54,10 @@ func (s gridSpan) contains(t int64) bool { return s.From <= t && t < s.To }
 type gridReport struct {
 	Records      int64 // handled within the window
 	Elapsed, CPU time.Duration
-	Allocated    float64         // bytes per record
-	Fetched      float64         // bytes per distinct record, in the whole run
-	PeakHeap     uint64          // bytes, including garbage that is not yet collected
+	Allocated    float64 // bytes per record
+	Fetched      float64 // bytes per distinct record, in the whole run
+	PeakHeap     uint64  // bytes, including garbage that is not yet collected
+	Transactions int64
 	Latencies    []time.Duration // of the handled records that were sent within the window
 	Next         []int64         // by partition, the offset after the last handled record
 }
@@ -80,11 +85,12 @@ func (j *gridJob) run() error {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
 	download := &gridDownload{next: slices.Clone(j.Start)}
+	upload := new(gridUpload)
 	hooks, measure := []kgo.Hook{download}, j.measureLive
 	if j.Cell.Rate == gridBacklog {
 		clock := &gridClock{start: sync.OnceValue(func() gridMeter { return j.startMeter(ledger) })}
-		hooks = append(hooks, clock)
-		measure = func(ledger *gridLedger) (gridReport, error) { return j.measureBacklog(ledger, clock) }
+		hooks = append(hooks, clock, upload)
+		measure = func(ledger *gridLedger) (gridReport, error) { return j.measureBacklog(ledger, clock, upload) }
 	}
 	var consuming sync.WaitGroup
 	consuming.Go(func() { gridMust(j.consume(ctx, ledger, hooks)) })
@@ -97,6 +103,10 @@ func (j *gridJob) run() error {
 	}
 	stop()
 	consuming.Wait()
+	if got := upload.records.Load(); j.Cell.copiesBacklog() && got != j.backlog() {
+		return fmt.Errorf("got %d acknowledged records, want %d", got, j.backlog())
+	}
+	report.Transactions = upload.transactions.Load()
 	report.Fetched = float64(download.Load()) / float64(sumOf(download.next)-sumOf(j.Start))
 	if report.Next, report.Latencies, err = ledger.result(); err != nil {
 		return err
@@ -124,10 +134,15 @@ func (j *gridJob) measureLive(ledger *gridLedger) (gridReport, error) {
 }
 
 // measureBacklog stops after the window or the last record. Progress comes in steps of up to a whole
-// fetch, so the end follows a step.
-func (j *gridJob) measureBacklog(ledger *gridLedger, clock *gridClock) (gridReport, error) {
+// fetch, so the end follows a step. A cell with output ignores the window, because a side would pay for
+// output that is still in flight.
+func (j *gridJob) measureBacklog(ledger *gridLedger, clock *gridClock, upload *gridUpload) (_ gridReport, err error) {
 	meter := clock.start() // running since the first fetch
-	err := ledger.await(sumOf(j.End)-sumOf(j.Start), meter.began.Add(j.Window))
+	if j.Cell.copiesBacklog() {
+		err = j.awaitOutput(ledger, upload)
+	} else {
+		err = ledger.await(j.backlog(), meter.began.Add(j.Window))
+	}
 	return meter.stop(), err
 }
 

@@ -2,8 +2,7 @@ package bench
 
 import (
 	"context"
-	"encoding/binary"
-	"fmt"
+	"net"
 	"strings"
 	"sync"
 	"testing"
@@ -18,13 +17,15 @@ import (
 type gridSide string
 
 const (
-	gridMember   gridSide = "Member"
-	gridBalanced gridSide = "Member with AutoBalance"
-	gridNoLinger gridSide = "Member without a linger"
-	gridPlain    gridSide = "plain loop"
-	gridParallel gridSide = "goroutine per partition"
-	gridDefaults gridSide = "plain loop, kgo defaults"
-	gridBatching gridSide = "batching loop"
+	gridMember    gridSide = "Member"
+	gridBalanced  gridSide = "Member with AutoBalance"
+	gridNoLinger  gridSide = "Member without a linger"
+	gridPlain     gridSide = "plain loop"
+	gridParallel  gridSide = "goroutine per partition"
+	gridDefaults  gridSide = "plain loop, kgo defaults"
+	gridBatching  gridSide = "batching loop"
+	gridPipelined gridSide = "pipelined loop"
+	gridSession   gridSide = "GroupTransactSession"
 
 	// gridLarge is a suffix for a peer that fetches and queues gridLargeFetchBytes, in equal shares per partition.
 	gridLarge = ", large fetches"
@@ -67,20 +68,31 @@ func (j *gridJob) peer() (gridSide, gridFetch) {
 
 // consume runs the job's side until ctx is canceled, and commits the handled records.
 func (j *gridJob) consume(ctx context.Context, ledger *gridLedger, hooks []kgo.Hook) error {
-	// Forwarders choose the output partition, so that acknowledgements arrive in input order.
-	opts := []kgo.Opt{kgo.SeedBrokers(j.Seeds...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.WithHooks(hooks...)}
+	opts := append(j.outputOptions(ledger), kgo.SeedBrokers(j.Seeds...), kgo.WithHooks(hooks...))
+	if j.Proxy != "" {
+		opts = append(opts, kgo.Dialer(func(ctx context.Context, network, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, network, j.Proxy)
+		}))
+	}
 	if j.Side == gridNoLinger {
 		opts = append(opts, kgo.ProducerLinger(0))
 	}
 	work := gridWork{handler: j.Cell.Handler, output: j.Output, ledger: ledger}
-	if j.Cell.Handler == gridEach {
-		for _, end := range j.End {
-			work.tallies = append(work.tallies, gridTally{end: end})
+	if j.Cell.Handler == gridEach || j.Cell.copiesBacklog() {
+		for partition, end := range j.End {
+			work.tallies = append(work.tallies, gridTally{next: j.Start[partition], end: end})
 		}
 		defer work.flushTallies()
 	}
-	if j.Side == gridMember || j.Side == gridBalanced || j.Side == gridNoLinger {
-		opts = append(opts, kgo.WithHooks(&work))
+	isMember := j.Side == gridMember || j.Side == gridBalanced || j.Side == gridNoLinger
+	loop, fetch := j.peer()
+	if !isMember && loop != gridDefaults {
+		opts = append(opts, fetch.options()...)
+	}
+	if j.Cell.Handler == gridTransact {
+		return j.copier().run(ctx, &copyJob{opts: opts, group: j.Group, from: j.Topic, output: work.result})
+	}
+	if isMember {
 		m, err := member.New(member.Config{Group: j.Group, Topics: []string{j.Topic}, Client: opts, AutoBalance: j.Side == gridBalanced})
 		if err != nil {
 			return err
@@ -90,9 +102,8 @@ func (j *gridJob) consume(ctx context.Context, ledger *gridLedger, hooks []kgo.H
 
 	// The peers commit in the background. They are alone in their group, and ignore rebalances.
 	opts = append(opts, kgo.ConsumerGroup(j.Group), kgo.ConsumeTopics(j.Topic), kgo.AutoCommitMarks(), kgo.AutoCommitInterval(time.Second))
-	loop, fetch := j.peer()
-	if loop != gridDefaults {
-		opts = append(opts, fetch.options()...)
+	if j.Cell.Latency > 0 {
+		opts = append(opts, kgo.MaxBufferedRecords(peerBufferedRecords))
 	}
 	client, err := kgo.NewClient(opts...)
 	if err != nil {
@@ -103,6 +114,8 @@ func (j *gridJob) consume(ctx context.Context, ledger *gridLedger, hooks []kgo.H
 	switch loop {
 	case gridBatching:
 		work.sinkLoop(ctx)
+	case gridPipelined:
+		work.pipelinedLoop(ctx)
 	case gridParallel:
 		work.parallelLoop(ctx, j.Cell.Partitions, int(fetch.MaxPartitionBytes))
 	default:
@@ -111,14 +124,13 @@ func (j *gridJob) consume(ctx context.Context, ledger *gridLedger, hooks []kgo.H
 	return client.CommitMarkedOffsets(context.Background())
 }
 
-// gridWork is the handler of a cell, written for each side as its user would write it. A forwarded
-// record counts as handled when its output is acknowledged.
+// gridWork is the handler of a cell, written for each side as its user would write it.
 type gridWork struct {
 	handler gridHandler
 	client  *kgo.Client
 	output  string
 	ledger  *gridLedger
-	tallies []gridTally // with gridEach, by partition
+	tallies []gridTally // by partition; with gridEach, and for a backlog with output
 }
 
 func (w *gridWork) memberHandler(m *member.Member) member.Handler {
@@ -144,7 +156,7 @@ func (w *gridWork) plainLoop(ctx context.Context) {
 		case gridPerCall:
 			time.Sleep(gridCallTime)
 		case gridForward:
-			fetches.EachRecord(func(r *kgo.Record) { w.forward(context.Background(), r) })
+			fetches.EachRecord(w.forward)
 			gridMust(w.client.Flush(context.Background()))
 		}
 		fetches.EachPartition(func(p kgo.FetchTopicPartition) {
@@ -261,45 +273,6 @@ func (w *gridWork) each(ctx context.Context, records []*kgo.Record) []*kgo.Recor
 		w.record(r)
 	}
 	return records
-}
-
-// result is the output for a record. It is short, or forwarding a backlog would measure the disk.
-// After the send time, it holds the input's offset and partition.
-func (w *gridWork) result(r *kgo.Record) *kgo.Record {
-	readRecord(r)
-	binary.BigEndian.PutUint64(r.Value[8:], uint64(r.Offset))
-	binary.BigEndian.PutUint32(r.Value[16:], uint32(r.Partition))
-	return &kgo.Record{Topic: w.output, Partition: r.Partition % gridOutputPartitions, Value: r.Value[:gridLiveBytes]}
-}
-
-// OnProduceRecordUnbuffered notes the input of an acknowledged result, because Member.Produce takes no promise.
-func (w *gridWork) OnProduceRecordUnbuffered(result *kgo.Record, err error) {
-	gridMust(err)
-	w.ledger.note(&kgo.Record{
-		Value:     result.Value,
-		Offset:    int64(binary.BigEndian.Uint64(result.Value[8:])),
-		Partition: int32(binary.BigEndian.Uint32(result.Value[16:])),
-	})
-}
-
-func (w *gridWork) forward(ctx context.Context, r *kgo.Record) {
-	w.client.Produce(ctx, w.result(r), func(_ *kgo.Record, err error) {
-		if err != nil {
-			gridMust(fmt.Errorf("forwarding offset %d of partition %d: %w", r.Offset, r.Partition, err))
-		}
-		w.ledger.note(r)
-	})
-}
-
-// forwardAll uses ProduceSync, which skips the linger as Flush does, but does not wait for the
-// output of other partitions.
-func (w *gridWork) forwardAll(records []*kgo.Record) {
-	results := make([]*kgo.Record, len(records))
-	for i, r := range records {
-		results[i] = w.result(r)
-	}
-	gridMust(w.client.ProduceSync(context.Background(), results...).FirstErr())
-	w.ledger.note(records...)
 }
 
 // A gridQueue passes records from one goroutine to another.

@@ -27,6 +27,8 @@ type gridSample struct {
 	heap       float64 // bytes
 	allocated  float64 // bytes per record
 	fetched    float64 // likewise
+
+	transactions float64
 }
 
 // gridP99 returns the 99th percentile in seconds. Records that were sent but not handled count as
@@ -44,13 +46,14 @@ func gridP99(latencies []time.Duration, sent int) float64 {
 }
 
 func gridMedians(samples []gridSample) gridSample {
-	var throughput, p99, cpu, heap, allocated, fetched []float64
+	var throughput, p99, cpu, heap, allocated, fetched, transactions []float64
 	for _, s := range samples {
 		throughput, p99, cpu, heap = append(throughput, s.throughput), append(p99, s.p99), append(cpu, s.cpu), append(heap, s.heap)
 		allocated = append(allocated, s.allocated)
 		fetched = append(fetched, s.fetched)
+		transactions = append(transactions, s.transactions)
 	}
-	return gridSample{median(throughput), median(p99), median(cpu), median(heap), median(allocated), median(fetched)}
+	return gridSample{median(throughput), median(p99), median(cpu), median(heap), median(allocated), median(fetched), median(transactions)}
 }
 
 // A gridTable has a row for each cell and side. The Member's row has its ratios to the better peer,
@@ -116,13 +119,18 @@ func (t *gridTable) add(cell gridCell, samples map[gridSide][]gridSample) {
 		} else if math.IsInf(s.p99, 1) {
 			latency = "fell behind"
 		}
-		fmt.Fprintf(&t.rows, "| %s | %s | %.0f | %s | %.2f µs | %.0f B | %.0f B | %.0f MiB | %s |\n", name, side, s.throughput, latency, s.cpu*1e6, s.allocated, s.fetched, s.heap/(1<<20), ratios)
+		transactions := "–"
+		if cell.Handler == gridTransact {
+			transactions = fmt.Sprintf("%.0f", s.transactions)
+		}
+		fmt.Fprintf(&t.rows, "| %s | %s | %.0f | %s | %.2f µs | %.0f B | %.0f B | %.0f MiB | %s | %s |\n",
+			name, side, s.throughput, latency, s.cpu*1e6, s.allocated, s.fetched, s.heap/(1<<20), transactions, ratios)
 	}
 }
 
 func (t *gridTable) String() string {
-	return "| Cell | Side | Records/s | p99 | CPU/record | Allocated/record | Fetched/record | Peak heap | Throughput ratio (95%) | p99 ratio (95%) | Targets |\n" +
-		"|---|---|--:|--:|--:|--:|--:|--:|--:|--:|---|\n" + t.rows.String() +
+	return "| Cell | Side | Records/s | p99 | CPU/record | Allocated/record | Fetched/record | Peak heap | Transactions | Throughput ratio (95%) | p99 ratio (95%) | Targets |\n" +
+		"|---|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|---|\n" + t.rows.String() +
 		fmt.Sprintf("\n%d of %d cells meet the targets.\n", t.cells-t.missed, t.cells)
 }
 

@@ -33,7 +33,7 @@ const (
 
 	// gridCellWindows limits further rounds: a cell gets one if it then still takes at most this
 	// many windows.
-	gridCellWindows = 24
+	gridCellWindows = 10
 )
 
 type gridHandler string
@@ -44,6 +44,7 @@ const (
 	gridPerRecord gridHandler = "1ms-record"
 	gridPerCall   gridHandler = "50ms-call"
 	gridForward   gridHandler = "forward"
+	gridTransact  gridHandler = "transact" // only with a backlog
 	gridSink      gridHandler = "sink"
 )
 
@@ -53,9 +54,17 @@ type gridCell struct {
 	Handler    gridHandler
 	Partitions int32
 	Shape      gridShape
+	Hook       bool          // all sides have a hook for produced records
+	Latency    time.Duration // added to each round trip to the broker
 }
 
 const gridBacklog = 0
+
+// The added latencies.
+const (
+	gridNear = 10 * time.Millisecond
+	gridFar  = 100 * time.Millisecond
+)
 
 var gridCompressedCell = gridCell{Rate: gridBacklog, Handler: gridPerRecord, Partitions: 24, Shape: gridCompressed}
 
@@ -67,11 +76,18 @@ var gridCells = []gridCell{
 	{Rate: gridBacklog, Handler: gridFree, Partitions: 500},
 	{Rate: gridBacklog, Handler: gridPerRecord, Partitions: 500},
 	{Rate: gridBacklog, Handler: gridPerCall, Partitions: 12},
-	{Rate: gridBacklog, Handler: gridForward, Partitions: 12},
 	{Rate: gridBacklog, Handler: gridSink, Partitions: 12},
 	{Rate: gridBacklog, Handler: gridEach, Partitions: 12, Shape: gridSmall},
 	{Rate: gridBacklog, Handler: gridFree, Partitions: 12, Shape: gridHeaders},
 	gridCompressedCell,
+	{Rate: gridBacklog, Handler: gridForward, Partitions: 12},
+	{Rate: gridBacklog, Handler: gridForward, Partitions: 12, Hook: true},
+	{Rate: gridBacklog, Handler: gridForward, Partitions: 12, Latency: gridNear},
+	{Rate: gridBacklog, Handler: gridForward, Partitions: 12, Latency: gridFar},
+	{Rate: gridBacklog, Handler: gridTransact, Partitions: 12},
+	{Rate: gridBacklog, Handler: gridTransact, Partitions: 12, Hook: true},
+	{Rate: gridBacklog, Handler: gridTransact, Partitions: 12, Latency: gridNear},
+	{Rate: gridBacklog, Handler: gridTransact, Partitions: 12, Latency: gridFar},
 	{Rate: 100, Handler: gridFree, Partitions: 500},
 	{Rate: 100, Handler: gridPerCall, Partitions: 1},
 	{Rate: 100, Handler: gridForward, Partitions: 1},
@@ -85,7 +101,7 @@ var gridCells = []gridCell{
 	{Rate: 20_000, Handler: gridSink, Partitions: 12},
 }
 
-// String returns the name of the cell, such as "live2000/forward/12p".
+// String returns the name of the cell, such as "live2000/forward/12p" or "backlog/transact/12p/10ms".
 func (c gridCell) String() string {
 	traffic := "backlog"
 	if c.Rate != gridBacklog {
@@ -94,7 +110,18 @@ func (c gridCell) String() string {
 	if c.Shape != "" {
 		traffic += "-" + string(c.Shape)
 	}
-	return fmt.Sprintf("%s/%s/%dp", traffic, c.Handler, c.Partitions)
+	name := fmt.Sprintf("%s/%s/%dp", traffic, c.Handler, c.Partitions)
+	if c.Hook {
+		name += "/hook"
+	}
+	if c.Latency > 0 {
+		name += "/" + c.Latency.String()
+	}
+	return name
+}
+
+func (c gridCell) copiesBacklog() bool {
+	return c.Rate == gridBacklog && (c.Handler == gridForward || c.Handler == gridTransact)
 }
 
 func (c gridCell) sides() []gridSide {
@@ -106,7 +133,17 @@ func (c gridCell) sides() []gridSide {
 }
 
 func (c gridCell) peers() []gridSide {
+	writer := gridPipelined
+	if c.Handler == gridTransact {
+		writer = gridSession
+	}
 	switch {
+	case c.Latency == gridFar: // a small fetch per round trip cannot keep up
+		return []gridSide{writer + gridLarge}
+	case c.Latency == gridNear:
+		return []gridSide{writer, writer + gridLarge}
+	case c.Handler == gridTransact:
+		return []gridSide{writer}
 	case c.Handler == gridSink:
 		return []gridSide{gridBatching}
 	case c == gridCompressedCell:
@@ -134,17 +171,29 @@ func (c gridCell) peers() []gridSide {
 // a write. Where the size of a fetch would limit the peers, they have large fetches: 48 MiB, or 4 MiB for each of
 // 12 partitions.
 //
-// It fails if a side loses, duplicates or reorders records. A missed target is only marked, because
-// it depends on the machine.
+// A backlog with output (forward or transact) has 300,000 records. It is measured until all output is acknowledged,
+// and all transactions are committed. The output is keyed, and kgo's default partitioner spreads it over 12
+// partitions. No side has a hook for produced records, unless the name ends in /hook: then all have empty hooks
+// where tracing has its own. Live forwarders always have a hook, which takes each record's latency.
+//
+// If the name ends in a duration, a proxy in this process adds that much to each round trip. The peers then buffer
+// up to 100,000 output records, and those that forward do not wait for acknowledgements. At 10 ms they run with both
+// fetch sizes, and at 100 ms with large fetches.
+//
+// It fails if a side loses, duplicates or reorders records. For a backlog with output, it checks the order of the
+// input and the number of acknowledged records, so an aborted transaction fails it too. A missed target is only
+// marked, because it depends on the machine.
 //
 // To read the table:
 //
 //   - Workloads are named traffic/handler/partitions. A backlog has 1 KiB records, unless the name gives their size
 //     and compression.
 //   - Every handler reads each cache line of its records. It then does nothing (free), takes a fixed time per record
-//     or per call, or produces each record to another topic (forward). The handler each is free with member.Each.
-//     A sink takes 50 ms to write up to 10,000 records.
-//   - Values are medians of at least five rounds of 2 s. Each cell divides the Member's result by that of the best
+//     or per call, or produces 200 bytes of each record to another topic (forward). The handler each is free with
+//     member.Each. A sink takes 50 ms to write up to 10,000 records.
+//   - The handler transact copies whole values exactly once, without compression. It compares transact.Run with a
+//     GroupTransactSession that commits once per poll. Both request a producer ID before they fetch.
+//   - Values are medians of at least five rounds. Each cell divides the Member's result by that of the best
 //     peer for that column. For CPU and memory, peers with under half the best throughput are ignored.
 //   - A Member's call gets at most 1 MiB. That limits it to about 240,000 records per second in
 //     backlog/50ms-call/12p, where a peer's call gets all that it has fetched.
@@ -216,14 +265,18 @@ type grid struct {
 	fetch    gridFetch
 	window   time.Duration
 	profiles string
+
+	transacted bool // the broker has run transactions
 }
 
 // measure runs the sides in turn. The first side rotates, so that drift affects all alike.
 func (g *grid) measure(cell gridCell) map[gridSide][]gridSample {
 	topic, created := g.broker.input(cell, g.window)
-	if created {
+	firstTransactions := cell.Handler == gridTransact && !g.transacted
+	if created || firstTransactions {
 		g.run(cell, cell.peers()[0], topic, "") // warms up the broker
 	}
+	g.transacted = g.transacted || firstTransactions
 	samples := make(map[gridSide][]gridSample)
 	sides, began := cell.sides(), time.Now()
 	matches := func(rounds int) bool {
@@ -252,6 +305,17 @@ func (g *grid) run(cell gridCell, side gridSide, topic *gridTopic, profile strin
 		copy(job.Start, topic.ends)
 		g.broker.prime(topic, 1) // the child knows that it has joined when it gets this record
 	}
+	if cell.copiesBacklog() {
+		output, remove := g.broker.createTemporary(gridOutputPartitions)
+		defer remove() // or the runs would fill the disk
+		job.Output = output.name
+		for partition, end := range topic.ends {
+			job.Start[partition] = end - int64(gridCopiedShare*float64(end))
+		}
+	}
+	if cell.Latency > 0 {
+		job.Proxy = startDelayProxy(g.b, g.broker.seeds[0], cell.Latency)
+	}
 	g.broker.commit(job.Group, topic, job.Start)
 	report, measured, err := g.runChild(job, topic)
 	if err != nil {
@@ -269,6 +333,8 @@ func (g *grid) run(cell gridCell, side gridSide, topic *gridTopic, profile strin
 		allocated:  report.Allocated,
 		fetched:    report.Fetched,
 		heap:       float64(report.PeakHeap),
+
+		transactions: float64(report.Transactions),
 	}
 }
 

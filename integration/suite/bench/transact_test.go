@@ -32,8 +32,8 @@ type copier struct {
 type copyJob struct {
 	opts            []kgo.Opt
 	group, from, to string
-	began           atomic.Pointer[time.Time] // the first record was produced
-	written         atomic.Int64              // including aborted records
+	output          func(*kgo.Record) *kgo.Record
+	written         atomic.Int64 // including aborted records
 	transactions    atomic.Int64
 }
 
@@ -43,19 +43,15 @@ func (j *copyJob) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, _ kgo.BrokerE2E) 
 	}
 }
 
-func (j *copyJob) OnProduceRecordBuffered(*kgo.Record) {
-	if j.written.Add(1) == 1 {
-		j.began.Store(new(time.Now()))
-	}
-}
+func (j *copyJob) OnProduceRecordBuffered(*kgo.Record) { j.written.Add(1) }
 
-func (j *copyJob) output(r *kgo.Record) *kgo.Record {
-	readRecord(r)
-	return &kgo.Record{Topic: j.to, Key: r.Key, Value: r.Value, Timestamp: r.Timestamp}
-}
+// peerBufferedRecords holds the output of two large fetches.
+const peerBufferedRecords = 100_000
 
-var copiers = []copier{
-	{"transact", ".transact", func(ctx context.Context, j *copyJob) error {
+var copiers = []copier{memberCopier, sessionCopier}
+
+var (
+	memberCopier = copier{"transact", ".transact", func(ctx context.Context, j *copyJob) error {
 		m, err := member.New(member.Config{Group: j.group, Topics: []string{j.from}, HandOver: true, Client: j.opts})
 		if err != nil {
 			return err
@@ -63,17 +59,20 @@ var copiers = []copier{
 		return transact.Run(ctx, m, func(_ context.Context, r *kgo.Record) ([]*kgo.Record, error) {
 			return []*kgo.Record{j.output(r)}, nil
 		})
-	}},
-	{"kgo", "", func(ctx context.Context, j *copyJob) error {
+	}}
+	sessionCopier = copier{"kgo", "", func(ctx context.Context, j *copyJob) error {
 		session, err := kgo.NewGroupTransactSession(append(slices.Clone(j.opts),
 			kgo.ConsumerGroup(j.group), kgo.ConsumeTopics(j.from), kgo.TransactionalID(rand.Text()),
 			kgo.FetchMaxWait(500*time.Millisecond),
-			kgo.MetadataMinAge(100*time.Millisecond), kgo.MaxBufferedRecords(100_000))...)
+			kgo.MetadataMinAge(100*time.Millisecond), kgo.MaxBufferedRecords(peerBufferedRecords))...)
 		if err != nil {
 			return err
 		}
 		defer session.Close()
 		finishing := context.WithoutCancel(ctx)
+		if _, _, err := session.Client().ProducerID(finishing); err != nil { // a member has its own before it fetches
+			return err
+		}
 		for ctx.Err() == nil {
 			fetches := session.PollFetches(ctx)
 			if fetches.NumRecords() == 0 {
@@ -92,8 +91,8 @@ var copiers = []copier{
 			}
 		}
 		return nil
-	}},
-}
+	}}
+)
 
 // A transactBench holds an input topic on one broker.
 type transactBench struct {
@@ -122,6 +121,10 @@ func (b *transactBench) produce(n, size int) {
 func (b *transactBench) newJob(opts ...kgo.Opt) *copyJob {
 	j := &copyJob{group: rand.Text(), from: b.from}
 	j.to, _ = costTopic(b.B, b.cluster, 12)
+	j.output = func(r *kgo.Record) *kgo.Record {
+		readRecord(r)
+		return &kgo.Record{Topic: j.to, Key: r.Key, Value: r.Value, Timestamp: r.Timestamp}
+	}
 	j.opts = append(opts, kgo.SeedBrokers(b.cluster.Seeds()...), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.WithHooks(j),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DisableClientMetrics(), kgo.HeartbeatInterval(100*time.Millisecond))
 	return j
@@ -177,25 +180,13 @@ func (b *transactBench) alternate(units []string, trial func(copier) []float64) 
 	}
 }
 
-// BenchmarkTransact compares transact.Run with kgo's GroupTransactSession.
+// BenchmarkTransact compares transact.Run with kgo's GroupTransactSession. Both read every record, and have a hook
+// for produced records. Backlogs are cells of BenchmarkGrid.
 func BenchmarkTransact(b *testing.B) {
 	c := cluster.Start(b, cluster.WithNodes(1), cluster.WithOptimizingJVM()) // otherwise, live saturates two cores
-	b.Run("backlog", func(b *testing.B) { newTransactBench(b, c, 12).backlog() })
 	b.Run("live", func(b *testing.B) { newTransactBench(b, c, 100).live() })
 	b.Run("deploy", func(b *testing.B) { newTransactBench(b, c, 12).deploy() })
 	b.Run("size", func(b *testing.B) { newTransactBench(b, c, 500).size() })
-}
-
-func (b *transactBench) backlog() {
-	const records = 300_000
-	b.produce(records, 1024)
-	b.alternate([]string{"records/s", "transactions"}, func(side copier) []float64 {
-		j := b.newJob()
-		defer kadm.NewClient(b.client).DeleteTopic(b.Context(), j.to)
-		defer b.start(side, j)()
-		b.await(side, j, records)
-		return []float64{records / time.Since(*j.began.Load()).Seconds(), float64(j.transactions.Load())}
-	})
 }
 
 // live sends 1,000 records per second to one member, and measures after a warm-up.
