@@ -34,7 +34,7 @@ const (
 // gridLargeFetchBytes is close to the most that a broker returns by default (fetch.max.bytes, 55 MiB).
 const gridLargeFetchBytes = 48 << 20
 
-// gridFetch holds the fetch settings that the peers share with a Member.
+// gridFetch holds the fetch settings that the peers share with a new Member. gridJob.peer raises them for a backlog.
 type gridFetch struct {
 	MaxWait                     time.Duration
 	MaxBytes, MaxPartitionBytes int32
@@ -60,10 +60,15 @@ func memberFetchSettings(b *testing.B, seeds []string, topic string) gridFetch {
 // peer returns the job's side without the suffix gridLarge, and its fetch settings.
 func (j *gridJob) peer() (gridSide, gridFetch) {
 	loop, large := strings.CutSuffix(string(j.Side), gridLarge)
-	if !large {
-		return j.Side, j.Fetch
+	fetch := j.Fetch
+	switch {
+	case large:
+		fetch.MaxBytes = gridLargeFetchBytes
+		fetch.MaxPartitionBytes = gridLargeFetchBytes / j.Cell.Partitions
+	case j.Cell.Rate == gridBacklog && j.Cell.Handler != gridPerRecord: // a lower limit reaches slow handlers sooner
+		fetch.MaxPartitionBytes = 1 << 20 // to which a Member raises it
 	}
-	return gridSide(loop), gridFetch{j.Fetch.MaxWait, gridLargeFetchBytes, gridLargeFetchBytes / j.Cell.Partitions}
+	return gridSide(loop), fetch
 }
 
 // consume runs the job's side until ctx is canceled, and commits the handled records.
@@ -176,7 +181,7 @@ func (w *gridWork) plainLoop(ctx context.Context) {
 }
 
 // parallelLoop passes records to a goroutine per partition, which handles all that is queued in one
-// call. A queue holds as much as one fetch can. Without gridLarge, that is also the limit of a Member's call.
+// call. A queue holds as much as one fetch can.
 func (w *gridWork) parallelLoop(ctx context.Context, partitions int32, queueBytes int) {
 	var workers sync.WaitGroup
 	defer workers.Wait()

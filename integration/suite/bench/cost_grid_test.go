@@ -153,7 +153,7 @@ func (c gridCell) peers() []gridSide {
 	case c.Rate == gridBacklog && c.Handler == gridFree:
 		return []gridSide{gridPlain, gridParallel, gridDefaults}
 	case c.Rate == gridBacklog && c.Handler == gridPerCall:
-		return []gridSide{gridPlain + gridLarge, gridParallel + gridLarge}
+		return []gridSide{gridParallel, gridPlain + gridLarge, gridParallel + gridLarge}
 	}
 	return []gridSide{gridPlain, gridParallel}
 }
@@ -166,10 +166,10 @@ func (c gridCell) peers() []gridSide {
 // the first fetch request, for gridWindow or until its last record. CPU time, allocations and heap cover the
 // same span as throughput.
 //
-// The peers use the Member's fetch settings, and all consumers commit every second. Backlogs with the handler
-// free or each add a poll loop with kgo's defaults. The peer of a sink is a loop that fills the next batch during
-// a write. Where the size of a fetch would limit the peers, they have large fetches: 48 MiB, or 4 MiB for each of
-// 12 partitions.
+// The peers use the Member's fetch settings, and commit every second, as it does. On a backlog they fetch 1 MiB per
+// partition, which is the Member's highest limit; with 1ms-record they keep its first. Backlogs with the handler free
+// or each add a poll loop with kgo's defaults. The peer of a sink is a loop that fills the next batch during a write.
+// Where the size of a fetch would limit the peers, some have large fetches: 48 MiB, or 4 MiB for each of 12 partitions.
 //
 // A backlog with output (forward or transact) has 300,000 records. It is measured until all output is acknowledged,
 // and all transactions are committed. The output is keyed, and kgo's default partitioner spreads it over 12
@@ -203,7 +203,7 @@ func (c gridCell) peers() []gridSide {
 //   - With live traffic, CPU time depends on the number of fetches and handler calls. The plain loop makes one call
 //     per poll, so it fetches far less often if calls are slow.
 //   - Member.Produce copies its output, checks the lease and tracks the acknowledgement in each call. Its latency
-//     includes kgo.ProducerLinger, which the peers skip by flushing.
+//     includes kgo.ProducerLinger, which the peers of live traffic skip by flushing.
 //   - A live sink flushes about ten times in a round, so one flush more or less changes its throughput by a tenth.
 //   - A latency ratio whose interval spans more than a factor of two is unreliable, and the manual says so.
 func BenchmarkGrid(b *testing.B) {
@@ -236,7 +236,7 @@ func BenchmarkGrid(b *testing.B) {
 
 	var table gridTable
 	defer func() { // a failure keeps the cells before it
-		fmt.Fprintf(os.Stderr, "\nFetch settings of the peers: %+v. Window: %s.\n\n%s\n", g.fetch, window, &table)
+		fmt.Fprintf(os.Stderr, "\nFetch settings of a new Member, with its highest total: %+v. Window: %s.\n\n%s\n", g.fetch, window, &table)
 	}()
 	for _, cell := range cells {
 		began := time.Now()
