@@ -10,7 +10,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/slowtest"
 )
 
-// newHardCap returns the assignor that docs/library/assignors.md shows.
+// newHardCap returns the assignor that docs/library/assignors.md tells users to copy.
 func newHardCap() assign.Assignor {
 	capped := assign.Partial(assign.New("capped", func(g assign.Group) (assign.Plan, error) {
 		balanced, err := assign.Balanced{}.Assign(g)

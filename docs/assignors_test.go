@@ -22,8 +22,7 @@ var sampleAssignors = []struct {
 	options string // of assigntest.Check
 }{
 	{"README.md", "canary :=", `Label("track", "canary", "")`},
-	{"docs/start/quick-start.md", "canary :=", `Label("track", "canary", "")`},
-	{"docs/library/assignors.md", "capped :=", ""},
+	{"assign/hard_cap_test.go", "capped :=", ""},
 	{"docs/library/custom-assignors.md", "canary :=", `Label("track", "canary", "")`},
 	{"docs/library/custom-assignors.md", "tenants :=", `Label("size", "large", "")`},
 	{"docs/library/custom-assignors.md", "lighter :=", ""},

@@ -12,12 +12,11 @@ var excerpts = map[string]struct {
 	snippets int
 }{
 	"docs/library/real-kafka.md": {"integration/cluster/failover_test.go", 1},
-	"docs/library/assignors.md":  {"assign/hard_cap_test.go", 1},
 	"docs/library/consuming.md":  {"docs/acknowledged_test.go", 1},
 	"docs/library/health.md":     {"integration/suite/features/outdated_credentials_test.go", 2},
 	"docs/library/stateful.md":   {"member/membertest/join_test.go", 2},
 	"docs/library/testing.md":    {"member/membertest/restart_test.go", 1},
-	"docs/start/migrating.md":    {"integration/suite/features/porting_test.go", 3},
+	"docs/start/migrating.md":    {"integration/suite/features/porting_test.go", 1},
 }
 
 // isExcerpt reports whether a snippet has only lines of its page's test.
