@@ -10,19 +10,23 @@ import (
 	"github.com/groupkit/groupkit/internal/kgox"
 )
 
-// An UnsharedHook follows the state of its own client, and keeps no record that is written, so ProduceHooks omits it.
+// An UnsharedHook is groupkit's own, and follows the state of one client. ProduceHooks omits it, and ShowsOutput
+// assumes that it keeps no record.
 type UnsharedHook interface{ Unshared() }
 
 // ProduceHooks returns an option that forwards to the client's produce hooks. Other hooks are
 // omitted, because plugins register and unregister metrics when a client opens and closes.
 func ProduceHooks(client *kgo.Client) kgo.Opt { return kgo.WithHooks(produceHooksOf(client)) }
 
-// ShowsOutput reports whether user code, which may keep them, gets the records that the client or a side client produces.
+// ShowsOutput reports whether user code may get, and so keep, the records that the client or a side client produces.
 func ShowsOutput(client *kgo.Client) bool {
 	hooks := produceHooksOf(client)
 	hasHooks := len(hooks.buffered)+len(hooks.partitioned)+len(hooks.unbuffered) > 0
-	isPartitioner := func(opt kgo.Opt) bool { return kgox.OptionName(opt) == "RecordPartitioner" }
-	return hasHooks || slices.ContainsFunc(client.Opts(), isPartitioner)
+	mayBePartitioner := func(opt kgo.Opt) bool {
+		name := kgox.OptionName(opt)
+		return name == "RecordPartitioner" || name == ""
+	}
+	return hasHooks || slices.ContainsFunc(client.Opts(), mayBePartitioner)
 }
 
 func produceHooksOf(client *kgo.Client) *produceHooks {

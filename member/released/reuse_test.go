@@ -114,6 +114,9 @@ func TestReuseOfOutputSparesCodeThatKeepsIt(t *testing.T) {
 		"partitioner": func(k *outputKeeper) kgo.Opt {
 			return kgo.RecordPartitioner(kgo.BasicConsistentPartitioner(k.partitioner))
 		},
+		"wrapped option": func(k *outputKeeper) kgo.Opt {
+			return struct{ kgo.Opt }{kgo.RecordPartitioner(kgo.BasicConsistentPartitioner(k.partitioner))}
+		},
 	}
 	for name, program := range encodingPrograms {
 		for kind, option := range options {

@@ -8,8 +8,9 @@
 // member paces its transactions; see [Config].
 //
 // If the transform is slow, its output is committed every second. On a backlog, a
-// transaction is limited by the partition's share of Config.BufferBytes. Raise that for
-// larger transactions, of up to 16 MiB of output.
+// transaction collects records for up to 3 s, and is limited by the partition's share of
+// Config.BufferBytes. Raise that for larger transactions, of up to 16 MiB of output.
+// The copy of the output takes memory in addition to the buffer.
 //
 // After a partition moves, processing resumes later than with kgo's own transactions,
 // because the new owner first connects a producer and fences the previous owner's. Check

@@ -154,6 +154,41 @@ func TestPacingJoinsTheFetchesOfABacklog(t *testing.T) {
 	}
 }
 
+// The high watermark of an input that is written in transactions is often ahead of the records that can be read.
+func TestPacingTakesNoOpenTransactionForABacklog(t *testing.T) {
+	test(t, 1, func(t *testing.T, p *pipeline) {
+		p.send(1)
+		m := p.start(config(kgo.FetchMaxPartitionBytes(1000)), forward)
+		m.WaitCommitted()
+		committed, open := p.beginUpstream("committed"), p.beginUpstream("open")
+		for _, upstream := range []*kgo.Client{committed, open} {
+			if err := upstream.ProduceSync(t.Context(), &kgo.Record{Topic: "in", Value: make([]byte, 500)}).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		ends := p.watch(kmsg.EndTxn)
+		if err := committed.EndTransaction(t.Context(), kgo.TryCommit); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(200 * time.Millisecond)
+		if got := len(ends()); got != 2 {
+			t.Errorf("got %d transactions, want the upstream's and the member's", got)
+		}
+	})
+}
+
+func (p *pipeline) beginUpstream(id string) *kgo.Client {
+	client, err := kgo.NewClient(append(p.Client(), kgo.TransactionalID(id))...)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	p.t.Cleanup(client.Close)
+	if err := client.BeginTransaction(); err != nil {
+		p.t.Fatal(err)
+	}
+	return client
+}
+
 func TestPacingLetsNoSlowTransactionDelayAnother(t *testing.T) {
 	test(t, 2, func(t *testing.T, p *pipeline) {
 		p.Fake().ControlKey(int16(kmsg.EndTxn), func(req kmsg.Request) (kmsg.Response, error, bool) {

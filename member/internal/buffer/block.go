@@ -11,12 +11,15 @@ import (
 
 // The size of a Block, unless the records that start it need more.
 const (
-	BlockRecords = 64
+	blockRecords = 64
 	blockBytes   = 128 << 10
 )
 
 // An Extent is an amount of output.
 type Extent struct{ Records, Bytes int }
+
+// Size returns the memory that e counts for.
+func (e Extent) Size() int64 { return int64(e.Records*recordBytes + e.Bytes) }
 
 // ExtentOf returns the number of records, and the size of their payloads.
 func ExtentOf(records []*kgo.Record) Extent {
@@ -27,14 +30,27 @@ func ExtentOf(records []*kgo.Record) Extent {
 	return e
 }
 
-// next returns the size of the block after one that held e. It grows gradually, so that sparse output wastes little.
-func (e Extent) next() Extent {
+// FirstBlock returns the leading records that fit in one block, at least one, and their extent.
+func FirstBlock(records []*kgo.Record) ([]*kgo.Record, Extent) {
+	var e Extent
+	for _, r := range records[:min(len(records), blockRecords)] {
+		bytes := e.Bytes + int(kgox.PayloadOf(r))
+		if e.Records > 0 && bytes > blockBytes {
+			break
+		}
+		e = Extent{Records: e.Records + 1, Bytes: bytes}
+	}
+	return records[:e.Records], e
+}
+
+// Times returns the extent of n times as many such records, as far as they fit in one block.
+func (e Extent) Times(n int) Extent {
 	if e.Records == 0 {
 		return e
 	}
-	each := max(e.Bytes/e.Records, 1)
-	records := min(2*e.Records, BlockRecords, blockBytes/each)
-	return Extent{Records: records, Bytes: records * each}
+	bytesPerRecord := max(e.Bytes/e.Records, 1)
+	records := min(n*e.Records, blockRecords, blockBytes/bytesPerRecord)
+	return Extent{Records: records, Bytes: records * bytesPerRecord}
 }
 
 // A Block is memory for copies of output records.
@@ -46,12 +62,15 @@ type Block struct {
 // Used returns how much has been cut from the block.
 func (b *Block) Used() Extent { return Extent{Records: len(b.records), Bytes: len(b.data)} }
 
-// Fits reports whether Cut may be called again.
+// Size returns the memory that the block counts for.
+func (b *Block) Size() int64 { return Extent{Records: cap(b.records), Bytes: cap(b.data)}.Size() }
+
+// Fits reports whether the block has room for e.
 func (b *Block) Fits(e Extent) bool {
-	return len(b.records)+e.Records <= min(cap(b.records), BlockRecords) && len(b.data)+e.Bytes <= cap(b.data)
+	return len(b.records)+e.Records <= min(cap(b.records), blockRecords) && len(b.data)+e.Bytes <= cap(b.data)
 }
 
-// Cut reserves room for copies.
+// Cut reserves room for e, which must fit, or be what Get was told is needed.
 func (b *Block) Cut(e Extent) Room {
 	used := b.Used()
 	b.records = b.records[:used.Records+e.Records]
@@ -90,13 +109,12 @@ func NewBlockPool(client *kgo.Client) *BlockPool {
 	return &BlockPool{reuses: !sideclient.ShowsOutput(client)}
 }
 
-// Get returns an empty block with room for needed. previous is what the source's last block held.
-func (p *BlockPool) Get(needed, previous Extent) *Block {
+// Get returns an empty block with room for the larger of needed and expected.
+func (p *BlockPool) Get(needed, expected Extent) *Block {
 	b, _ := p.unused.Get().(*Block)
 	if b == nil {
 		b = new(Block)
 	}
-	expected := previous.next()
 	b.records = emptyFor(b.records, max(needed.Records, expected.Records))
 	b.data = emptyFor(b.data, max(needed.Bytes, expected.Bytes, 1)) // nil would turn empty values into tombstones
 	return b

@@ -38,7 +38,7 @@ func TestBlockCopiesEveryExportedField(t *testing.T) {
 // Sparse output can be in flight for as long as an outage lasts.
 func TestBlockForSparseOutputIsSmall(t *testing.T) {
 	pool, one := &BlockPool{reuses: true}, Extent{Records: 1, Bytes: 100}
-	pool.Put(pool.Get(one, Extent{Records: BlockRecords, Bytes: blockBytes}))
+	pool.Put(pool.Get(one, Extent{Records: blockRecords, Bytes: blockBytes}))
 	b := pool.Get(one, one)
 	if cap(b.records) > 4 || cap(b.data) > 400 {
 		t.Errorf("got room for %d records and %d bytes, want at most four times the output", cap(b.records), cap(b.data))

@@ -18,6 +18,8 @@
 //   - Trimming. A broker returns at least one producer batch, however small the share is. If many
 //     partitions overshoot at once, the excess is dropped and fetched again later.
 //
+// Output is copied into a [Block], which is not counted in the buffer.
+//
 // levels.go has the amounts of memory at which these rules apply.
 //
 // A [Buffer] and a Sizer are safe for concurrent use. An [Account] is guarded by its partition.

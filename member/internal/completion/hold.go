@@ -52,8 +52,8 @@ func (h *Hold[W]) Narrow(to Range) bool {
 	return true
 }
 
-// Extend makes a pending hold also cover the later records of its batch, up to a number.
-func (h *Hold[W]) Extend(to int64) { h.To = to }
+// Extend makes a pending hold also cover the records before a number. They must have been added in its batch.
+func (h *Hold[W]) Extend(to int64) { h.To = max(h.To, to) }
 
 // Fail notes that the work has failed, and cancels the other work for its records and all later ones. The chain
 // becomes ready when the earlier work has settled. Fail does nothing unless the hold is pending.

@@ -10,18 +10,19 @@ import (
 	"github.com/groupkit/groupkit/member/internal/completion"
 )
 
-// An outputBlock is the output of consecutive uses of Produce in one call. They share one hold, which behaves like a
+// An outputBlock is consecutive output of Member.Produce in one call. Its parts share one hold, which behaves like a
 // hold for each: it begins at the oldest input whose output is in flight, and a failure concerns only its own input.
 // The partition's lock guards it.
 type outputBlock struct {
 	*pendingWork
 	promise func(*kgo.Record, error)
 	memory  *buffer.Block
+	spare   int64        // its part of Consumer.spareOutput
 	parts   []outputPart // from the oldest one that is in flight; neither end of their scopes decreases
-	failed  bool         // so kgo may still use the memory
+	failed  bool         // a write has failed; produceApart may not have waited for kgo, so the memory is not reused
 }
 
-// An outputPart is the output of one use of Produce.
+// An outputPart is records that were passed to Produce together.
 type outputPart struct {
 	records []kgo.Record
 	writes  int // in flight
@@ -29,23 +30,39 @@ type outputPart struct {
 	topic   string
 }
 
-// newOutputBlock returns an empty block for work that has begun. The partition's lock is held.
-func newOutputBlock(w *pendingWork, needed buffer.Extent) *outputBlock {
-	previous := w.partition.pending.lastBlock
-	b := &outputBlock{pendingWork: w, memory: w.call.run.consumer.blocks.Get(needed, previous)}
+// newOutputBlockLocked returns an empty block for work that has begun. It has room for as much output as the
+// partition's last block got, or for twice as much if that one was too small.
+func newOutputBlockLocked(w *pendingWork, needed buffer.Extent, lastWasTooSmall bool) *outputBlock {
+	co, last := w.call.run.consumer, w.partition.pending.lastBlock
+	var expected buffer.Extent
+	switch {
+	case co.spareOutput.Load() > co.cfg.BufferBytes/2: // one stalled record keeps the memory of its whole block
+	case lastWasTooSmall:
+		expected = last.Times(2)
+	default:
+		expected = last.Times(1)
+	}
+	b := &outputBlock{pendingWork: w, memory: co.blocks.Get(needed, expected), parts: make([]outputPart, 0, expected.Records/needed.Records)}
 	b.promise = b.produced
-	b.parts = make([]outputPart, 0, min(previous.Records/needed.Records, buffer.BlockRecords))
+	b.spare = max(b.memory.Size()-needed.Size(), 0)
+	co.spareOutput.Add(b.spare)
 	return b
 }
 
-// admitsLocked reports whether the block, which may be nil, can take further output.
-func (b *outputBlock) admitsLocked(scope callstate.Scope, size buffer.Extent) bool {
+// precedesLocked reports whether the block, which may be nil, could also hold back the records of a scope.
+func (b *outputBlock) precedesLocked(scope callstate.Scope) bool {
 	if b == nil || !b.hold.IsPending() || b.hold.Next() != nil {
 		return false
 	}
 	last := b.parts[len(b.parts)-1].scope
 	isLater := scope.From >= last.From && scope.To >= last.To
-	return isLater && b.memory.Fits(size)
+	return isLater && !b.call.state.hasReturned() && b.call.Err() == nil
+}
+
+// extendLocked holds back the records of a scope that the block precedes.
+func (b *outputBlock) extendLocked(scope callstate.Scope) {
+	b.scope.To = scope.To
+	b.hold.Extend(b.call.numbers(scope).To)
 }
 
 // addLocked adds a part, and returns the room for its records.
@@ -57,7 +74,7 @@ func (b *outputBlock) addLocked(scope callstate.Scope, topic string, size buffer
 	return room
 }
 
-// partOf returns the part that has a record in flight.
+// partOf returns the part of a record that is in flight. The last part needs no search.
 func (b *outputBlock) partOf(r *kgo.Record) *outputPart {
 	last := len(b.parts) - 1
 	for i := range last {
@@ -71,8 +88,8 @@ func (b *outputBlock) partOf(r *kgo.Record) *outputPart {
 	return &b.parts[last]
 }
 
-// written records the result of one record. v applies if that fails its input.
-func (b *outputBlock) written(r *kgo.Record, err error, v verdict) {
+// settle records the result of one record. v applies if that fails its input.
+func (b *outputBlock) settle(r *kgo.Record, err error, v verdict) {
 	c := b.call
 	if err != nil {
 		err = c.explainOutput(r, fmt.Errorf("topic %q: %w", r.Topic, err))
@@ -120,10 +137,7 @@ func (b *outputBlock) advanceLocked() {
 	}
 	if len(b.parts) == 0 {
 		b.succeedLocked()
-		if !b.failed {
-			b.call.run.consumer.blocks.Put(b.memory)
-		}
-		b.memory = nil
+		b.freeLocked()
 		return
 	}
 	if !b.hold.IsPending() {
@@ -138,4 +152,15 @@ func (b *outputBlock) advanceLocked() {
 	}
 	b.scope.From = oldest.scope.From
 	b.topic = oldest.topic
+}
+
+// freeLocked gives up the memory once no record is in flight.
+func (b *outputBlock) freeLocked() {
+	co := b.call.run.consumer
+	co.spareOutput.Add(-b.spare)
+	if !b.failed {
+		co.blocks.Put(b.memory)
+	}
+	b.memory = nil
+	b.parts = nil
 }

@@ -75,7 +75,11 @@ func TestALeaseThatWasFoundValidStillExpiresEarly(t *testing.T) {
 		"limit":             {func(l *Lease) { l.setLimit(now.Add(2 * time.Second)) }, later},
 		"earlier start":     {func(l *Lease) { l.restart(now.Add(-8*time.Second), nil) }, later},
 		"machine suspended": {func(*Lease) {}, clocktest.Step(t, later, time.Minute)},
-		"found expired":     {func(l *Lease) { l.Expired(now.Add(time.Minute)) }, later},
+		"clock set back, renewed, and machine suspended": {
+			func(l *Lease) { l.Renew(clocktest.Step(t, now.Add(time.Second), -time.Hour), nil) },
+			clocktest.Step(t, later, -30*time.Minute),
+		},
+		"found expired": {func(l *Lease) { l.Expired(now.Add(time.Minute)) }, later},
 	} {
 		l := New(tenSeconds, now)
 		before := l.Expired(later)

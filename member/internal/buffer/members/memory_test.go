@@ -22,7 +22,7 @@ func run(t *testing.T, kafka *membertest.Kafka, cfg member.Config, handler func(
 	t.Helper()
 	cfg.Group = "g"
 	cfg.Topics = []string{"t"}
-	cfg.Client = kafka.Client()
+	cfg.Client = append(kafka.Client(), cfg.Client...)
 	m, err := member.New(cfg)
 	if err != nil {
 		t.Fatal(err)

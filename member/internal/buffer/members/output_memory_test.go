@@ -1,0 +1,66 @@
+package members
+
+import (
+	"context"
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/member"
+	"github.com/groupkit/groupkit/member/membertest"
+)
+
+func TestOutputInAnOutageTakesLittleMoreMemoryThanKgoBuffers(t *testing.T) {
+	const mib = 1 << 20
+	value := make([]byte, 8<<10) // which compresses well, so that the broker holds little
+	stalled, written := &kgo.Record{Topic: "stalled", Value: value}, &kgo.Record{Topic: "written", Value: value}
+	oneEach := func(int64) []*kgo.Record { return []*kgo.Record{stalled} }
+	monitor := func(ctx context.Context, _ []*kgo.Record) (context.Context, func(member.HandlerCall)) {
+		return ctx, func(member.HandlerCall) {}
+	}
+	for name, c := range map[string]struct {
+		config member.Config
+		inputs int
+		output func(offset int64) []*kgo.Record
+	}{
+		"one large Produce": {member.Config{Client: []kgo.Opt{kgo.MaxBufferedBytes(mib)}}, 1, func(int64) []*kgo.Record {
+			return slices.Repeat([]*kgo.Record{stalled}, 3000)
+		}},
+		"few stalled records": {member.Config{BufferBytes: 4 * mib, Client: []kgo.Opt{kgo.MaxBufferedBytes(4 * mib)}}, 3000, func(offset int64) []*kgo.Record {
+			if offset%15 == 0 {
+				return []*kgo.Record{stalled}
+			}
+			return []*kgo.Record{written}
+		}},
+		"a monitor": {member.Config{Monitors: []member.Monitor{monitor}}, 2000, oneEach},
+		"ByKey":     {member.Config{Order: member.ByKey, MaxAhead: 2000}, 2000, oneEach},
+	} {
+		t.Run(name, func(t *testing.T) {
+			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+				for _, topic := range []string{"t", "stalled", "written"} {
+					kafka.CreateTopic(topic, 1)
+				}
+				inputs := make([]*kgo.Record, c.inputs)
+				for i := range inputs {
+					inputs[i] = &kgo.Record{Topic: "t"}
+				}
+				kafka.ProduceRecords(inputs...)
+				outage := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: "stalled", Err: kerr.NotEnoughReplicas, Count: -1})
+				defer outage.Remove()
+
+				before := liveHeap()
+				m := run(t, kafka, c.config, func(m *member.Member) member.Handler {
+					return member.Each(func(ctx context.Context, r *kgo.Record) error { return m.Produce(ctx, c.output(r.Offset)...) })
+				})
+				buffered := m.Client().BufferedProduceBytes()
+				if extra := liveHeap() - before - buffered; extra > 10*mib || buffered == 0 {
+					t.Errorf("got %d bytes of heap in addition to the %d that kgo buffers, want at most 10 MiB", extra, buffered)
+				}
+			})
+		})
+	}
+}
