@@ -24,7 +24,9 @@ func ShowsOutput(client *kgo.Client) bool {
 	hasHooks := len(hooks.buffered)+len(hooks.partitioned)+len(hooks.unbuffered) > 0
 	mayBePartitioner := func(opt kgo.Opt) bool {
 		name := kgox.OptionName(opt)
-		return name == "RecordPartitioner" || name == ""
+		_, isGroupOpt := opt.(kgo.GroupOpt)
+		isUnknown := name == "" && !isGroupOpt
+		return name == "RecordPartitioner" || isUnknown
 	}
 	return hasHooks || slices.ContainsFunc(client.Opts(), mayBePartitioner)
 }
