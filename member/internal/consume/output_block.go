@@ -36,7 +36,7 @@ func newOutputBlockLocked(w *pendingWork, needed buffer.Extent, lastWasTooSmall 
 	co, last := w.call.run.consumer, w.partition.pending.lastBlock
 	var expected buffer.Extent
 	switch {
-	case co.spareOutput.Load() > co.cfg.BufferBytes/2: // one stalled record keeps the memory of its whole block
+	case co.spareOutput.Load() > co.cfg.BufferBytes: // one stalled record keeps the memory of its whole block
 	case lastWasTooSmall:
 		expected = last.Times(2)
 	default:

@@ -30,7 +30,7 @@ func TestOutputInAnOutageTakesLittleMoreMemoryThanKgoBuffers(t *testing.T) {
 		"one large Produce": {member.Config{Client: []kgo.Opt{kgo.MaxBufferedBytes(mib)}}, 1, func(int64) []*kgo.Record {
 			return slices.Repeat([]*kgo.Record{stalled}, 3000)
 		}},
-		"few stalled records": {member.Config{BufferBytes: 4 * mib, Client: []kgo.Opt{kgo.MaxBufferedBytes(4 * mib)}}, 3000, func(offset int64) []*kgo.Record {
+		"few stalled records": {member.Config{BufferBytes: 2 * mib, Client: []kgo.Opt{kgo.MaxBufferedBytes(4 * mib)}}, 3000, func(offset int64) []*kgo.Record {
 			if offset%15 == 0 {
 				return []*kgo.Record{stalled}
 			}
