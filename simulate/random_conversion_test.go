@@ -80,14 +80,17 @@ func (v *conversions) observe(e exchange) {
 	v.add(s)
 }
 
-// observeRead records which committed offsets a host has read.
+// observeRead records the reads with which a host starts its partitions. Its other reads move no position.
 func (v *conversions) observeRead(e exchange) {
 	if e.key() != kmsg.OffsetFetch {
 		return
 	}
-	_, response, err := e.decode()
+	request, response, err := e.decode()
 	if err != nil {
 		v.c.t.Fatalf("%s: %v", e.host, err)
+	}
+	if !request.(*kmsg.OffsetFetchRequest).RequireStable {
+		return
 	}
 	for _, group := range response.(*kmsg.OffsetFetchResponse).Groups {
 		for _, topic := range group.Topics {

@@ -3,7 +3,9 @@
 package simulate
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -55,8 +57,13 @@ func (w *randomRun) watch(d time.Duration) {
 	}
 }
 
+func isOnlyLeaderWithoutLead(err error) bool {
+	text := fmt.Sprint(err)
+	return strings.HasPrefix(text, "the group's leader is another client or lacks Lead") && strings.HasSuffix(text, "while the group has such members")
+}
+
 // checkHealthy requires every member of an idle group to be ready, with no lag. The only error is that of a
-// member whose Lead cannot run, because the group has a KIP-848 member.
+// member whose Lead cannot run, because the group has a KIP-848 member, or the plain client leads it.
 func (w *randomRun) checkHealthy() {
 	converted := slices.ContainsFunc(w.processes, usesKIP848)
 	for _, p := range w.processes {
@@ -68,6 +75,7 @@ func (w *randomRun) checkHealthy() {
 			if !health.Ready() || !isOnlyLeaderless(health.Err) {
 				w.t.Errorf("the health of %s in the idle group is %q, want ready with only ErrLeaderless", p.host.Name, health)
 			}
+		case w.plainLeads() && health.Ready() && isOnlyLeaderWithoutLead(health.Err):
 		case !health.Ready() || health.Err != nil:
 			w.t.Errorf("the health of %s in the idle group is %q, want ready without an error", p.host.Name, health)
 		}

@@ -24,13 +24,15 @@ func (k *termTokens) observe(e exchange) {
 	defer k.mu.Unlock()
 	switch response := response.(type) {
 	case *kmsg.JoinGroupResponse:
-		if len(response.Members) > 0 && !reportsLatestBase(response) {
-			k.unannounced = true
+		if len(response.Members) > 0 {
+			k.reader = e.host
+			k.unannounced = k.unannounced || !reportsLatestBase(response)
 		}
 	case *kmsg.OffsetFetchResponse:
 		groups := request.(*kmsg.OffsetFetchRequest).Groups
 		fetchesAll := len(groups) == 1 && groups[0].Topics == nil
-		if fetchesAll && response.Groups[0].ErrorCode == 0 {
+		if fetchesAll && e.host == k.reader && response.Groups[0].ErrorCode == 0 {
+			k.reader = ""
 			k.stored = highestToken(response.Groups[0])
 		}
 	}

@@ -18,8 +18,9 @@ type termTokens struct {
 	excused int
 
 	// Set by observe, for a single group.
-	unannounced bool  // since the latest term began, a leader was elected that no member told the latest base
-	stored      int64 // the highest token in the commits that a member has last read
+	unannounced bool   // since the latest term began, a leader was elected that no member told the latest base
+	stored      int64  // the highest token in the commits that the latest leader has read first
+	reader      string // that leader, until it has read them; afterwards they can have its own token
 }
 
 func newTermTokens(t *T) *termTokens {
