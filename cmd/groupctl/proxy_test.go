@@ -172,7 +172,7 @@ func TestProxyWithOneBrokerDown(t *testing.T) {
 	}{
 		"refuses":       {refuse, false, "the proxy at " + proxyAddress + " cannot reach localhost:"},
 		"refuses ssh":   {refuse, true, "the proxy at " + proxyAddress + " cannot reach localhost:"},
-		"drops packets": {dropPackets, true, "before the timeout"},
+		"drops packets": {dropPackets, true, " timeout"}, // of the dial or of the request, which end together
 	} {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
