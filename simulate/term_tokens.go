@@ -35,6 +35,9 @@ func (k *termTokens) check(host string, token member.FencingToken) {
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	if host == k.reader { // from now on, it can read its own token
+		k.reader = ""
+	}
 	latest := k.latest[scope]
 	switch {
 	case token == latest: // Lead is called again if it returns
