@@ -17,7 +17,6 @@ type outputBlock struct {
 	*pendingWork
 	promise func(*kgo.Record, error)
 	memory  *buffer.Block
-	spare   int64        // its part of Consumer.spareOutput
 	parts   []outputPart // from the oldest one that is in flight; neither end of their scopes decreases
 	failed  bool         // a write has failed; produceApart may not have waited for kgo, so the memory is not reused
 }
@@ -30,13 +29,17 @@ type outputPart struct {
 	topic   string
 }
 
+// mayShareBlocks reports whether several records may use one block. One stalled record keeps the memory of its
+// whole block, which kgo's limits do not count.
+func (co *Consumer) mayShareBlocks() bool { return co.outputBytes.Load() <= co.cfg.BufferBytes }
+
 // newOutputBlockLocked returns an empty block for work that has begun. It has room for as much output as the
 // partition's last block got, or for twice as much if that one was too small.
 func newOutputBlockLocked(w *pendingWork, needed buffer.Extent, lastWasTooSmall bool) *outputBlock {
 	co, last := w.call.run.consumer, w.partition.pending.lastBlock
 	var expected buffer.Extent
 	switch {
-	case co.spareOutput.Load() > co.cfg.BufferBytes: // one stalled record keeps the memory of its whole block
+	case !co.mayShareBlocks():
 	case lastWasTooSmall:
 		expected = last.Times(2)
 	default:
@@ -44,8 +47,7 @@ func newOutputBlockLocked(w *pendingWork, needed buffer.Extent, lastWasTooSmall 
 	}
 	b := &outputBlock{pendingWork: w, memory: co.blocks.Get(needed, expected), parts: make([]outputPart, 0, expected.Records/needed.Records)}
 	b.promise = b.produced
-	b.spare = max(b.memory.Size()-needed.Size(), 0)
-	co.spareOutput.Add(b.spare)
+	co.outputBytes.Add(b.memory.Size())
 	return b
 }
 
@@ -157,7 +159,7 @@ func (b *outputBlock) advanceLocked() {
 // freeLocked gives up the memory once no record is in flight.
 func (b *outputBlock) freeLocked() {
 	co := b.call.run.consumer
-	co.spareOutput.Add(-b.spare)
+	co.outputBytes.Add(-b.memory.Size())
 	if !b.failed {
 		co.blocks.Put(b.memory)
 	}

@@ -36,6 +36,9 @@ func TestOutputInAnOutageTakesLittleMoreMemoryThanKgoBuffers(t *testing.T) {
 			}
 			return []*kgo.Record{written}
 		}},
+		"one stalled record in each Produce": {member.Config{BufferBytes: 2 * mib}, 200, func(int64) []*kgo.Record {
+			return append(slices.Repeat([]*kgo.Record{written}, 14), stalled)
+		}},
 		"a monitor": {member.Config{Monitors: []member.Monitor{monitor}}, 2000, oneEach},
 		"ByKey":     {member.Config{Order: member.ByKey, MaxAhead: 2000}, 2000, oneEach},
 	} {
