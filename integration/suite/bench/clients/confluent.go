@@ -29,6 +29,7 @@ func consumeWithConfluent(j *job) error {
 	for {
 		switch event := consumer.Poll(1000).(type) {
 		case *kafka.Message:
+			read(event.Value)
 			handle(event)
 		case kafka.Error:
 			return event

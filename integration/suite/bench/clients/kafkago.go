@@ -23,6 +23,7 @@ func consumeWithKafkaGo(j *job) error {
 		if err != nil {
 			return err
 		}
+		read(m.Value)
 		if j.forwards() {
 			must(writer.WriteMessages(ctx, kafka.Message{Key: m.Key, Value: m.Value[:outputBytes]}))
 		} else {

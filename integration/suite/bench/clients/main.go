@@ -1,7 +1,8 @@
 // Clients consumes a topic with one of several libraries, and prints what that cost as JSON. BenchmarkClients and
 // BenchmarkBehind run it. It needs Linux, and is a module of its own because confluent-kafka-go needs cgo.
 //
-// All clients commit every second. Forwarders use acks=all, a linger of 10 ms and no compression.
+// All clients read each record's value, and commit every second.
+// Forwarders use acks=all, a linger of 10 ms and no compression.
 package main
 
 import (
@@ -88,6 +89,18 @@ func main() {
 }
 
 func (j *job) forwards() bool { return j.output != "" }
+
+// read loads every cache line of a value, as a handler that decodes it would. Otherwise only a Member's checksum
+// would pay for that.
+//
+//go:noinline
+func read(value []byte) (sum byte) {
+	const cacheLine = 64
+	for i := 0; i < len(value); i += cacheLine {
+		sum += value[i]
+	}
+	return sum
+}
 
 // handle does the work for some records. A forwarder calls it when their output is acknowledged.
 func (j *job) handle(records int) {

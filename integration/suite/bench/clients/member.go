@@ -69,6 +69,7 @@ func runEach(j *job, cfg member.Config) error {
 		return err
 	}
 	return m.RunUntil(context.Background(), member.Each(func(ctx context.Context, r *kgo.Record) error {
+		read(r.Value)
 		if r.Topic == j.live {
 			j.handleLive(r.Partition, r.Timestamp)
 			return nil
@@ -87,6 +88,9 @@ func runBatches(j *job, cfg member.Config) error {
 		return err
 	}
 	return m.RunUntil(context.Background(), func(ctx context.Context, records []*kgo.Record) error {
+		for _, r := range records {
+			read(r.Value)
+		}
 		if last := records[len(records)-1]; last.Topic == j.live {
 			j.handleLive(last.Partition, last.Timestamp)
 			return nil

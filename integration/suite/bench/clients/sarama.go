@@ -68,6 +68,7 @@ func (h saramaHandler) ConsumeClaim(session sarama.ConsumerGroupSession, claim s
 }
 
 func (h saramaHandler) process(m *sarama.ConsumerMessage) {
+	read(m.Value)
 	if h.forwards() {
 		h.producer.Input() <- &sarama.ProducerMessage{Topic: h.output, Key: sarama.ByteEncoder(m.Key), Value: sarama.ByteEncoder(m.Value[:outputBytes])}
 	} else {
