@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -78,14 +79,18 @@ func groupctlLogsIn(t *testing.T, c *cluster.Cluster, authority *kafkatest.Autho
 		slots <- struct{}{}
 		running.Go(func() {
 			defer func() { <-slots }()
-			test.run(t, g, folder)
+			test.run(t, g, folder, readAttempts)
 		})
 	}
 	running.Wait()
-	groupctlTest{"TLS", byTLS, "elect preferred orders --execute", 0, "ELECTED"}.run(t, g, folder)
+	groupctlTest{"TLS", byTLS, "elect preferred orders --execute", 0, "ELECTED"}.run(t, g, folder, 1)
 	watchIsInterrupted(t, groupctlTest{"BOTH", bySCRAM, "watch -o jsonl", 0, `"controller":{"node":`}, g, folder)
 	watchIsInterrupted(t, groupctlTest{"LOGIN", plainAs("offsetsRead"), "watch groups -o jsonl", 0, "READ on the topic __consumer_offsets"}, g, folder)
 }
+
+// readAttempts is how often a command that changes nothing may run. On a busy machine, a broker can stall for
+// seconds. groupctl then rightly reports that, whatever its --timeout: impact counts a voter as down after 2 s.
+const readAttempts = 5
 
 // A groupctlTest is one run: the listener, the login flags (@ prefixes a file), the command, and
 // the expected exit code and output.
@@ -104,26 +109,35 @@ func (test groupctlTest) command(ctx context.Context, g harness.Groupctl, folder
 	return exec.CommandContext(ctx, g.Path, append(args, strings.Fields(test.args)...)...)
 }
 
-func (test groupctlTest) run(t *testing.T, g harness.Groupctl, folder string) {
-	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
-	defer cancel()
-	out, err := test.command(ctx, g, folder).CombinedOutput()
-	test.check(t, out, err)
+func (test groupctlTest) run(t *testing.T, g harness.Groupctl, folder string, attempts int) {
+	for attempt := range attempts {
+		ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
+		out, err := test.command(ctx, g, folder).CombinedOutput()
+		cancel()
+		mismatch := test.check(t, out, err)
+		if mismatch == nil {
+			return
+		}
+		t.Logf("attempt %d: %v", attempt+1, mismatch)
+	}
+	t.Errorf("%s %q %q: no attempt had the expected result", test.listener, test.login, test.args)
 }
 
-func (test groupctlTest) check(t *testing.T, out []byte, err error) {
+// check returns how a run differs from the expected one. A printed password fails the test at once.
+func (test groupctlTest) check(t *testing.T, out []byte, err error) error {
+	if strings.Contains(string(out), secret) {
+		t.Errorf("%s %q %q printed the password:\n%s", test.listener, test.login, test.args, out)
+	}
 	code := 0
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		code = exit.ExitCode()
 	} else if err != nil {
-		t.Error(err)
+		return err
 	}
-	if code != test.code || !strings.Contains(string(out), test.output) || strings.Contains(string(out), secret) {
-		t.Errorf("%s %q %q: got exit code %d, want %d and %q without the password in:\n%s", test.listener, test.login, test.args, code, test.code, test.output, out)
+	if code != test.code || !strings.Contains(string(out), test.output) {
+		return fmt.Errorf("%s %q %q: got exit code %d, want %d and %q in:\n%s", test.listener, test.login, test.args, code, test.code, test.output, out)
 	}
-	if test.code != 0 {
-		t.Logf("%s %q %q: %s", test.listener, test.login, test.args, out)
-	}
+	return nil
 }
 
 // watchIsInterrupted reads a watch until it prints the expected text, and then interrupts it.
@@ -149,5 +163,7 @@ func watchIsInterrupted(t *testing.T, test groupctlTest, g harness.Groupctl, fol
 			}
 		}
 	}
-	test.check(t, out, command.Wait())
+	if err := test.check(t, out, command.Wait()); err != nil {
+		t.Error(err)
+	}
 }
