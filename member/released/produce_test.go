@@ -89,11 +89,18 @@ func TestProduceInOnFailureWorksUnderTransact(t *testing.T) {
 }
 
 func TestProduceAfterProgressStopsTheMember(t *testing.T) {
-	for name, cfg := range map[string]member.Config{"one record": {}, "a batch": {BatchWait: time.Second}} {
+	for name, c := range map[string]struct {
+		cfg       member.Config
+		unnoticed int // committed records that may lack their output
+	}{
+		"one record": {},
+		// Until the last mark, each output looks like that of the next record, and the stop can cancel it.
+		"a batch": {member.Config{BatchWait: time.Second}, 1},
+	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, 1, func(w *world) {
 				w.produce(100)
-				m := w.startWith(cfg, func(m *member.Member) member.Handler {
+				m := w.startWith(c.cfg, func(m *member.Member) member.Handler {
 					return func(ctx context.Context, records []*kgo.Record) error {
 						for i, r := range records {
 							member.Progress(ctx, i+1)
@@ -103,7 +110,7 @@ func TestProduceAfterProgressStopsTheMember(t *testing.T) {
 					}
 				})
 				w.wantStopped(m, "call Produce before Progress")
-				w.wantAtMost("committed records", w.committed(), len(w.kafka.Records("out")))
+				w.wantAtMost("committed records", w.committed(), len(w.kafka.Records("out"))+c.unnoticed)
 			})
 		})
 	}
