@@ -62,8 +62,13 @@ type Block struct {
 // Used returns how much has been cut from the block.
 func (b *Block) Used() Extent { return Extent{Records: len(b.records), Bytes: len(b.data)} }
 
-// Size returns the memory that the block counts for.
-func (b *Block) Size() int64 { return Extent{Records: cap(b.records), Bytes: cap(b.data)}.Size() }
+// SharedSize returns the memory of a block that has room for several records, and otherwise 0.
+func (b *Block) SharedSize() int64 {
+	if cap(b.records) == 1 {
+		return 0
+	}
+	return Extent{Records: cap(b.records), Bytes: cap(b.data)}.Size()
+}
 
 // Fits reports whether the block has room for e.
 func (b *Block) Fits(e Extent) bool {

@@ -31,7 +31,7 @@ type outputPart struct {
 
 // mayShareBlocks reports whether several records may use one block. One stalled record keeps the memory of its
 // whole block, which kgo's limits do not count.
-func (co *Consumer) mayShareBlocks() bool { return co.outputBytes.Load() <= co.cfg.BufferBytes }
+func (co *Consumer) mayShareBlocks() bool { return co.sharedBytes.Load() <= co.cfg.BufferBytes }
 
 // newOutputBlockLocked returns an empty block for work that has begun. It has room for as much output as the
 // partition's last block got, or for twice as much if that one was too small.
@@ -47,7 +47,7 @@ func newOutputBlockLocked(w *pendingWork, needed buffer.Extent, lastWasTooSmall 
 	}
 	b := &outputBlock{pendingWork: w, memory: co.blocks.Get(needed, expected), parts: make([]outputPart, 0, expected.Records/needed.Records)}
 	b.promise = b.produced
-	co.outputBytes.Add(b.memory.Size())
+	co.sharedBytes.Add(b.memory.SharedSize())
 	return b
 }
 
@@ -159,7 +159,7 @@ func (b *outputBlock) advanceLocked() {
 // freeLocked gives up the memory once no record is in flight.
 func (b *outputBlock) freeLocked() {
 	co := b.call.run.consumer
-	co.outputBytes.Add(-b.memory.Size())
+	co.sharedBytes.Add(-b.memory.SharedSize())
 	if !b.failed {
 		co.blocks.Put(b.memory)
 	}

@@ -67,3 +67,37 @@ func TestOutputInAnOutageTakesLittleMoreMemoryThanKgoBuffers(t *testing.T) {
 		})
 	}
 }
+
+// A producer that is saturated with large records must not slow down the copying of all others.
+func TestOutputSharesMemoryBehindRecordsThatShareNone(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 1)
+		kafka.CreateTopic("stalled", 1)
+		kafka.ProduceRecords(&kgo.Record{Topic: "t"})
+		outage := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: "stalled", Err: kerr.NotEnoughReplicas, Count: -1})
+		defer outage.Remove()
+
+		large := slices.Repeat([]*kgo.Record{{Topic: "stalled", Value: make([]byte, 256<<10)}}, 32)
+		small := slices.Repeat([]*kgo.Record{{Topic: "stalled"}}, 64)
+		produce := func(ctx context.Context, m *member.Member, records []*kgo.Record) {
+			if err := m.Produce(ctx, records...); err != nil {
+				t.Error(err)
+			}
+		}
+		fewest := make(chan float64, 1)
+		run(t, kafka, member.Config{BufferBytes: 4 << 20}, func(m *member.Member) member.Handler {
+			return func(ctx context.Context, _ []*kgo.Record) error {
+				produce(ctx, m, large)
+				allocations := make([]float64, 20) // other goroutines add to some
+				for i := range allocations {
+					allocations[i] = testing.AllocsPerRun(1, func() { produce(ctx, m, small) })
+				}
+				fewest <- slices.Min(allocations)
+				return nil
+			}
+		})
+		if got := <-fewest; got > float64(len(small)) {
+			t.Errorf("got %v allocations for %d records, want at most one for each", got, len(small))
+		}
+	})
+}
