@@ -79,18 +79,14 @@ func groupctlLogsIn(t *testing.T, c *cluster.Cluster, authority *kafkatest.Autho
 		slots <- struct{}{}
 		running.Go(func() {
 			defer func() { <-slots }()
-			test.run(t, g, folder, readAttempts)
+			test.run(t, g, folder)
 		})
 	}
 	running.Wait()
-	groupctlTest{"TLS", byTLS, "elect preferred orders --execute", 0, "ELECTED"}.run(t, g, folder, 1)
+	groupctlTest{"TLS", byTLS, "elect preferred orders --execute", 0, "ELECTED"}.run(t, g, folder)
 	watchIsInterrupted(t, groupctlTest{"BOTH", bySCRAM, "watch -o jsonl", 0, `"controller":{"node":`}, g, folder)
 	watchIsInterrupted(t, groupctlTest{"LOGIN", plainAs("offsetsRead"), "watch groups -o jsonl", 0, "READ on the topic __consumer_offsets"}, g, folder)
 }
-
-// readAttempts is how often a command that changes nothing may run. On a busy machine, a broker can stall for
-// seconds. groupctl then rightly reports that, whatever its --timeout: impact counts a voter as down after 2 s.
-const readAttempts = 5
 
 // A groupctlTest is one run: the listener, the login flags (@ prefixes a file), the command, and
 // the expected exit code and output.
@@ -109,8 +105,19 @@ func (test groupctlTest) command(ctx context.Context, g harness.Groupctl, folder
 	return exec.CommandContext(ctx, g.Path, append(args, strings.Fields(test.args)...)...)
 }
 
-func (test groupctlTest) run(t *testing.T, g harness.Groupctl, folder string, attempts int) {
-	for attempt := range attempts {
+// attempts returns how often the command may run. On a busy machine, a broker can stall for seconds. Some commands
+// then rightly report that, whatever their --timeout: impact counts a voter as down after 2 s.
+func (test groupctlTest) attempts() int {
+	for _, command := range []string{"impact", "group explain", "group list"} {
+		if strings.HasPrefix(test.args, command) {
+			return 5
+		}
+	}
+	return 1
+}
+
+func (test groupctlTest) run(t *testing.T, g harness.Groupctl, folder string) {
+	for attempt := range test.attempts() {
 		ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 		out, err := test.command(ctx, g, folder).CombinedOutput()
 		cancel()
@@ -123,7 +130,7 @@ func (test groupctlTest) run(t *testing.T, g harness.Groupctl, folder string, at
 	t.Errorf("%s %q %q: no attempt had the expected result", test.listener, test.login, test.args)
 }
 
-// check returns how a run differs from the expected one. A printed password fails the test at once.
+// check returns how a run differs from the expected one. What no stall can explain fails the test at once.
 func (test groupctlTest) check(t *testing.T, out []byte, err error) error {
 	if strings.Contains(string(out), secret) {
 		t.Errorf("%s %q %q printed the password:\n%s", test.listener, test.login, test.args, out)
@@ -132,7 +139,12 @@ func (test groupctlTest) check(t *testing.T, out []byte, err error) error {
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		code = exit.ExitCode()
 	} else if err != nil {
-		return err
+		t.Error(err)
+	}
+	crashed := code < 0 || strings.Contains(string(out), "panic:")
+	hidFailure := code == 0 && test.code != 0
+	if crashed || hidFailure {
+		t.Errorf("%s %q %q: got exit code %d, want %d:\n%s", test.listener, test.login, test.args, code, test.code, out)
 	}
 	if code != test.code || !strings.Contains(string(out), test.output) {
 		return fmt.Errorf("%s %q %q: got exit code %d, want %d and %q in:\n%s", test.listener, test.login, test.args, code, test.code, test.output, out)
